@@ -1,6 +1,8 @@
 //! A summary of each built-in incident, for library users.
 //!
-//! The summaries are derived from the incident files in `assets/incidents`.
+//! An incident is a real outage, modelled by a file in `assets/incidents`. This module's `Incident`
+//! is a public summary of such a file. The parsed file itself is `incidents::Incident`, which the
+//! code below calls `file`.
 
 use std::sync::OnceLock;
 
@@ -13,7 +15,6 @@ use crate::incidents;
 use crate::lab::scenario::Scenario;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Instant;
-use crate::sim::collections::Sort;
 
 /// Summary of a real outage.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -86,12 +87,13 @@ impl Incident {
         if let Some(file) = incidents::find(&self.scenario) {
             return file.clock.time(sample_at(at)).of_day().to_string();
         }
-        // Without a file, one simulated second stands for one minute.
+        // A summary that the caller built may have no file, and so no time scale. One simulated
+        // second (a million microseconds) then represents one real minute.
         let minute = parse_minutes(&self.starts) + at.0 / 1_000_000;
         format!("{:02}:{:02}", minute / 60 % 24, minute % 60)
     }
 
-    /// Returns the date that belongs to `clock`.
+    /// Returns the date at the simulated time `at`, to go with the time of day from `clock`.
     pub(crate) fn date(&self, at: Instant) -> String {
         incidents::find(&self.scenario)
             .and_then(|file| file.clock.date_at(sample_at(at)))
@@ -121,6 +123,7 @@ impl Entry {
     }
 }
 
+/// Returns the index of the last sample at or before `at`. A run is sampled once per `PERIOD`.
 const fn sample_at(at: Instant) -> usize {
     (at.0 / PERIOD.0) as usize
 }
@@ -176,7 +179,7 @@ fn timeline_entries(file: &incidents::Incident) -> Vec<Entry> {
             });
         }
     }
-    entries.order_by_key(|entry| parse_minutes(&entry.at));
+    entries.sort_by_key(|entry| parse_minutes(&entry.at));
     entries
 }
 

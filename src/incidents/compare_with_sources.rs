@@ -1,4 +1,13 @@
 //! Checks that a simulated incident reproduces the times and facts that its sources document.
+//!
+//! An incident file makes three kinds of claim about a run:
+//!
+//! - Each step (an event of the timeline) occurs after its causes, and near its documented time.
+//! - Each fact, such as the length of the outage, passes its test.
+//! - Each what-if (a change to the scenario) has the result that the file states.
+//!
+//! A false claim becomes a `Problem`, whose path of fields and list items locates it in the file.
+//! Times called `at` or `sample` of type `usize` are indices of the run's periodic samples.
 
 use super::{IncidentRun, Rerun, Step, Test};
 use crate::lab::Problem;
@@ -99,7 +108,7 @@ impl IncidentRun {
         None
     }
 
-    /// Checks the run against one documented fact about the real outage.
+    /// Runs the test of a fact or of a what-if's result. Returns `None` if the test passes.
     pub fn missed_fact(&self, test: &Test) -> Option<Mismatch> {
         let incident = self.incident;
         match test {

@@ -1,11 +1,13 @@
-//! Chooses the service of an incident that is most worth a look.
+//! Chooses the service to preselect when the user leaves an incident's playback for the lab.
+//!
+//! A service graph calls its services `parts`, and a service's instances its `copies`.
 
 use crate::faults::FaultSpec;
 use crate::lab::session::service_samples::State;
 use crate::lab::{FaultStatus, Session};
 use crate::sim::Address;
 
-/// The states of a failing service, those nearest to a cause first.
+/// The states of a failing service, with likely causes before likely symptoms.
 const FAILING_STATES: [State; 8] = [
     State::Disconnected,
     State::CrashLoop,
@@ -17,7 +19,8 @@ const FAILING_STATES: [State; 8] = [
     State::Ramping,
 ];
 
-/// Returns an instance of the service that is failing, or else of the one with the most edges.
+/// Returns an instance of a service that is failing now. If none is, returns the target of the
+/// latest active fault, or else an instance of the service with the most callers and dependencies.
 pub fn failing_part(session: &Session) -> Option<Address> {
     let graph = session.scenario().service_graph()?;
     let samples = session.samples();
@@ -28,7 +31,7 @@ pub fn failing_part(session: &Session) -> Option<Address> {
         }
     }
 
-    // A bug does its harm elsewhere, if at all.
+    // Skip software bugs: a bug may be harmless, or may harm a service other than its target.
     let latest_active = session.faults().into_iter().rfind(|(fault, status)| {
         *status == FaultStatus::Active && !matches!(fault.spec, FaultSpec::SoftwareBug { .. })
     });

@@ -1,4 +1,19 @@
 //! The incident file format. `docs/writing-incidents.md` describes it for authors.
+//!
+//! A file names a scenario, which is simulated and sampled once per simulated second. The rest of
+//! the file interprets those samples:
+//!
+//! - A `Gauge` reads one number from each sample, and a `Condition` tests gauges and faults.
+//! - A `Step` is an event of the timeline. It occurs when its condition first holds.
+//! - A list of `Case`s chooses a text by condition, for a headline or the map (the system diagram).
+//! - A `Figure` summarises the whole run, and a `Fact` tests the run against a source.
+//! - A `WhatIf` changes the scenario. The run without any change is the *baseline*.
+//!
+//! The *story* is the playback that tells the incident one sentence at a time: the opening, the
+//! tour, each step, and the conclusions.
+//!
+//! Throughout, `says` is a text to show, `short` replaces that text on a narrow screen, and `set`
+//! holds setting overrides. Except in `Repair`, `by` names a `Source` by its author.
 
 use std::sync::OnceLock;
 
@@ -43,6 +58,7 @@ pub struct Incident {
     /// The title of the chart that plots the status indicators over time.
     #[serde(default)]
     pub chart: Option<String>,
+    /// The overall status at the top of the screen.
     pub headlines: Vec<Case>,
     /// The diagram of the system: its boxes and the links between them, from left to right.
     pub map: Vec<Element>,
@@ -56,6 +72,7 @@ pub struct Incident {
     /// conditional texts, and shows the first one whose condition holds.
     #[serde(default)]
     pub below_map: Named<Vec<Vec<Case>>>,
+    /// The chain of events that leads from the fault to the failure.
     pub cascade: Vec<Step>,
     /// The events of the recovery. Unlike the events in `cascade`, they are not classified as
     /// faults, errors or failures.
@@ -85,6 +102,7 @@ pub struct Incident {
     /// Why no repair is possible, at the times when none is.
     #[serde(default)]
     pub no_repair: Vec<Case>,
+    /// The baseline's samples, cached on first use.
     #[serde(skip)]
     pub(super) samples: OnceLock<Samples>,
 }
@@ -104,6 +122,7 @@ pub struct Repair {
     pub note: String,
 }
 
+/// How a repair changes the scenario.
 #[derive(Debug, Deserialize)]
 pub enum Means {
     /// Undoes the command of this service.
@@ -160,6 +179,7 @@ pub struct Source {
     pub url: Option<String>,
 }
 
+/// The story's first sentence, which says what was at stake.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Opening {
@@ -167,6 +187,7 @@ pub struct Opening {
     pub by: String,
 }
 
+/// One sentence of the tour, which explains the system before anything fails.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TourStop {
@@ -227,6 +248,7 @@ const fn one() -> usize {
     1
 }
 
+/// What a gauge measures. The strings are names of services.
 #[derive(Debug, Deserialize)]
 pub enum Measure {
     /// The fraction of a client's requests that succeed without a retry.
@@ -278,7 +300,9 @@ impl Measure {
 pub enum Condition {
     #[default]
     Always,
+    /// The named gauge is above this value.
     Above(String, f64),
+    /// The named gauge is below this value.
     Below(String, f64),
     /// Holds while the scenario's fault with this id is active.
     Fault(String),
@@ -286,7 +310,8 @@ pub enum Condition {
     Action(String),
     /// The timeline step with this id has already occurred.
     After(String),
-    /// Holds unless the story is being told, and has yet to tell the step with this id.
+    /// The story has told the step with this id. Always holds outside the story. It keeps the map
+    /// from showing a step before that step's sentence.
     Told(String),
     All(Vec<Condition>),
     Any(Vec<Condition>),
@@ -296,6 +321,7 @@ pub enum Condition {
 }
 
 impl Condition {
+    /// Returns the conditions that are nested directly in this one.
     pub(super) fn parts(&self) -> &[Condition] {
         match self {
             Condition::All(parts) | Condition::Any(parts) => parts,
@@ -320,6 +346,7 @@ pub struct Case {
     pub tone: Tone,
 }
 
+/// The severity of a text, which sets its colour. Later variants are more severe.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 pub enum Tone {
     Quiet,
@@ -345,6 +372,7 @@ pub struct Indicator {
     pub states: Vec<Case>,
 }
 
+/// An element of the map: a box (`Place`), or the arrow between two boxes (`Link`).
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub enum Element {
@@ -355,6 +383,7 @@ pub enum Element {
         /// What it is for, in a word or two.
         #[serde(default)]
         does: String,
+        /// The lines of text in the box. Each shows the first of its cases that holds.
         lines: Vec<Vec<Case>>,
         /// Where the box's numbers come from, such as `12 assumed`. The page of sources lists it.
         #[serde(default)]
@@ -462,6 +491,7 @@ pub struct Retelling {
     #[serde(default)]
     pub class: Option<Class>,
     pub says: String,
+    /// How the primary sources differ.
     pub but: String,
     /// The difference in one line, for the sources page.
     #[serde(default)]
@@ -486,6 +516,7 @@ pub enum Class {
     SoftwareBug,
 }
 
+/// A step's stage in the chain from fault, through error, to failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub enum Role {
     LatentFault,
@@ -541,6 +572,7 @@ pub struct Fact {
     pub fitted: bool,
 }
 
+/// A check of a run. `is` is the expected value, and `within` the tolerance.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub enum Test {

@@ -1,5 +1,17 @@
 //! Formats an incident's values, times and source attributions, for both the screen and the command
 //! line.
+//!
+//! A gauge is a named quantity that is measured at each sample of a run. A step is an event of the
+//! incident's timeline. The file's texts are templates, in which a gauge `up` with 3 of 4 instances
+//! can appear in three ways:
+//!
+//! ```text
+//! {up}          3
+//! {up.total}    4
+//! {up.squares}  ■■■□
+//! ```
+
+use itertools::Itertools;
 
 use super::IncidentRun;
 use super::format::{
@@ -81,7 +93,8 @@ impl Class {
 }
 
 impl super::format::Retelling {
-    /// Returns the class that the second account gives, if it gives one.
+    /// Returns the heading for a secondary source's version of a step: the failure class that the
+    /// source names, or `overall` if it names none.
     pub fn subject(&self) -> &'static str {
         self.class.map_or("overall", Class::title)
     }
@@ -161,7 +174,7 @@ impl Incident {
 
     /// Joins the titles of the what-ifs (hypothetical changes) at `indices` with ` + `.
     pub fn what_if_titles(&self, indices: &[usize]) -> String {
-        indices.iter().map(|index| self.what_ifs[*index].title()).collect::<Vec<_>>().join(" + ")
+        indices.iter().map(|index| self.what_ifs[*index].title()).join(" + ")
     }
 
     /// Formats a value of a gauge. A `Load` gauge (attempts per request) is noisy, so its values
@@ -214,7 +227,7 @@ impl Incident {
     }
 }
 
-/// Formats a number of seconds: `30 s`, `5 h 30 min`.
+/// Formats a number of seconds: `30 s`, `5 h 30 min`. From 48 hours on, rounds to the nearest day.
 fn format_duration(seconds: u64) -> String {
     match (seconds / 3_600, seconds / 60 % 60) {
         (0, 0) if seconds > 0 => format!("{seconds} s"),
@@ -237,6 +250,8 @@ impl IncidentRun {
         self.fill_with(text, |gauge| self.widest_value(gauge))
     }
 
+    /// Returns a value whose text is as wide as the gauge's is likely to get: `95×` for a load, the
+    /// total for a count of instances, `9.9 million` for another count, and `100%` for a fraction.
     fn widest_value(&self, gauge: &str) -> f64 {
         match (self.incident.measure_of(gauge), self.total(gauge)) {
             (Some(Measure::Load(..)), _) => 95.0,
@@ -278,10 +293,12 @@ impl IncidentRun {
             Statistic::Median(gauge, _) if !self.is_over() => {
                 self.incident.format_gauge(gauge, self.value(gauge, now)) + " now"
             }
-            // The steps do not describe the outage that a user's fault causes.
+            // These statistics rely on the file's steps, which do not describe an outage that the
+            // user causes by injecting a fault.
             Statistic::Between(..) | Statistic::Occurs(_) if self.first_user_fault().is_some() => {
                 "n/a".to_owned()
             }
+            // The condition has never held, so there is nothing to average.
             Statistic::LostWhile(_, when) if !(0..=now).any(|at| self.holds(when, at)) => {
                 "n/a".to_owned()
             }
@@ -321,6 +338,7 @@ impl IncidentRun {
     pub fn plain_time(&self, step: usize) -> String {
         match self.occurred_at(step) {
             None => String::new(),
+            // A step that holds at the first sample predates the run.
             Some(0) => "before".to_owned(),
             Some(at) => self.incident.clock.label_at(at),
         }

@@ -1,4 +1,11 @@
 //! Computes the value of a gauge at every sample of a run.
+//!
+//! A gauge is a quantity that an incident file asks to measure, such as a client's success rate. A
+//! sample holds every service's counters for one simulated second. A gauge is either a count, read
+//! from a single sample, or a ratio of two counts, each summed over the last `gauge.over` samples.
+//!
+//! In the service graph, `parts` are the services, `copies` a service's number of instances and
+//! `needs` its dependencies. `place` returns the index of a name.
 
 use super::format::{Gauge, Measure};
 use crate::lab::session::service_samples::{Sample, Samples, Service, State};
@@ -121,7 +128,8 @@ impl GaugeReader<'_> {
             });
         };
 
-        // Attempts and requests have different windows, so average each on its own first.
+        // Attempts and requests have different windows, so average each on its own first. With
+        // `whole: 1` in every sample, the ratio is the mean per sample.
         let attempt_rates = self.ratios(client, &|client| Ratio {
             part: client.dependencies[dependency].attempts,
             whole: 1,
@@ -185,6 +193,7 @@ fn reachable_instances(sample: &Sample, callees: &[Vec<usize>], from: usize) -> 
         for (dependency, &callee) in dependencies.iter().zip(&callees[caller]) {
             let connected = sample.services[callee].instances(State::Connected);
             let count = dependency.in_rotation.min(connected);
+            // Keep the best route to each service, and revisit a service if its count improves.
             if count > reached[callee] {
                 reached[callee] = count;
                 to_visit.push(callee);

@@ -1,5 +1,10 @@
 //! Evaluates an incident file against a run: the values of its gauges (measured quantities), the
 //! times at which the events of its timeline occur, and its summary statistics.
+//!
+//! A run is sampled once per simulated second, and `at` is always the index of a sample. A *step*
+//! is an event of the timeline: one of the *cascade*, which leads from fault to failure, or one of
+//! the recovery. It occurs at the first sample at which its condition holds. The *story* is the
+//! playback that tells the steps one sentence at a time.
 
 use super::format::{Case, Condition, Gauge, Incident, Indicator, Measure, Statistic, Step};
 use super::gauge_series::GaugeReader;
@@ -8,7 +13,6 @@ use crate::lab::{Scenario, Session};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::MeshSpec;
 use crate::sim::FaultId;
-use crate::sim::collections::Sort;
 
 /// The measurements of one run of an incident, sampled at regular intervals. The latest sample
 /// counts as the current time.
@@ -88,8 +92,9 @@ impl IncidentRun {
 
     /// Finds the sample at which each step occurs.
     ///
-    /// A user's fault can meet a step's condition in a way that its text does not describe. After
-    /// such a fault, a step of the cascade occurs only if it begins after all its stated causes.
+    /// A fault that the user injects can meet a step's condition for a reason that the step's text
+    /// does not describe. From the first such fault on, a step of the cascade therefore also needs
+    /// the causes that the file states for it.
     fn find_steps(&mut self) {
         let first_user_fault = self.first_user_fault();
         for step in self.incident.steps() {
@@ -165,6 +170,7 @@ impl IncidentRun {
         self.values[self.gauge_index(gauge)][at]
     }
 
+    /// Returns the number of instances of the service that a gauge counts, if it counts instances.
     pub(super) fn total(&self, gauge: &str) -> Option<u16> {
         self.totals[self.gauge_index(gauge)]
     }
@@ -189,7 +195,7 @@ impl IncidentRun {
             .collect();
         // If two events occur at the same sample, list a scripted one or a repair first, since it
         // brings the other about.
-        timeline.order_by_key(|&Occurrence { step, sample }| {
+        timeline.sort_by_key(|&Occurrence { step, sample }| {
             let is_in_cascade = step < self.incident.cascade.len();
             (sample, !self.is_scripted(step), is_in_cascade)
         });
@@ -218,6 +224,7 @@ impl IncidentRun {
 
     fn is_fault_active(&self, id: &str, at: usize) -> bool {
         let Some(index) = self.fault_ids.iter().position(|known| known == id) else { return false };
+        // The scenario's faults are numbered from 1, in order.
         self.samples[at].faults.contains(&FaultId(index as u32 + 1))
     }
 
@@ -232,10 +239,12 @@ impl IncidentRun {
         self.holds(condition, self.current_sample())
     }
 
+    /// Chooses among alternative texts: returns the first whose condition holds at the sample `at`.
     pub fn case_at<'a>(&self, cases: &'a [Case], at: usize) -> Option<&'a Case> {
         cases.iter().find(|case| self.holds(&case.when, at))
     }
 
+    /// Like `case_at`, for the current sample.
     pub fn case<'a>(&self, cases: &'a [Case]) -> Option<&'a Case> {
         self.case_at(cases, self.current_sample())
     }
@@ -305,7 +314,7 @@ impl IncidentRun {
             .filter(|&at| !ever_holds || self.holds(when, at))
             .map(|at| self.value(gauge, at))
             .collect();
-        values.order_by(f64::total_cmp);
+        values.sort_by(f64::total_cmp);
         values[values.len() / 2]
     }
 

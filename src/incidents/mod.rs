@@ -58,6 +58,7 @@ pub const INCIDENTS: [(&str, &str); 4] = [
 #[cfg(feature = "terminal")]
 pub const TEMPLATE: &str = include_str!("../../assets/start/incident.ron");
 
+/// The last release before incident files had fields for the story (the narrated playback).
 const LAST_RELEASE_WITHOUT_STORIES: &str = "0.3.0";
 
 /// Reads and validates an incident file.
@@ -65,8 +66,9 @@ const LAST_RELEASE_WITHOUT_STORIES: &str = "0.3.0";
 /// The incident is never freed: a process reads at most a few, and every view shares them.
 pub fn read(name: &str, text: &str) -> Result<&'static Incident, Report> {
     let mut incident = revisions::read_current_or_former(text, |text| resolve(name, text))?;
-    // Only simulating every what-if could show which scenario a file's results were written for.
-    // That takes too long here, so go by the fields that the file uses.
+    // A file that names a built-in scenario does not say which release's version it was written
+    // for. Simulating its what-ifs would tell, but takes too long. So assume that a file without
+    // story fields is old, and read it with that old release's scenario if it is valid with it.
     if !incident.has_story()
         && let Ok(former) = resolve(name, &revisions::pin(text, LAST_RELEASE_WITHOUT_STORIES))
     {
@@ -100,6 +102,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Finds a built-in incident by its name.
 pub fn find(name: &str) -> Option<&'static Incident> {
+    // Each file is parsed once, on first use.
     static CACHE: [OnceLock<&Incident>; INCIDENTS.len()] =
         [const { OnceLock::new() }; INCIDENTS.len()];
     let index = names().position(|known| known == name)?;

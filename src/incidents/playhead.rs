@@ -1,8 +1,23 @@
-//! Plays an incident as a story: it stops at every sentence, and hurries through the time between two.
+//! Plays an incident as a story: pauses at every sentence, and fast-forwards between sentences.
+//!
+//! The run has one sample per simulated second, and a *step* is an event of its timeline. A *stop*
+//! is the position at which one sentence is shown. The story has an opening, a tour of the healthy
+//! system, and then a sentence for each step. An *aside* is a sentence that follows the opening
+//! (the tour) or a step (its `meanwhile` texts):
+//!
+//! ```text
+//! sentence     opening   tour 1   tour 2   step A   meanwhile   step B
+//! steps_told      0        0        0        1          1         2
+//! asides          0        1        2        0          1         0
+//! ```
+//!
+//! The file's sentences describe only the baseline, which is the run without changes. The parameter
+//! `is_narrated` says whether to use them. If it is false, the story has no asides, and shows only
+//! the title of each step that the baseline has too.
 
 use super::{IncidentRun, Occurrence};
 
-/// The time in which the request on the map goes there and back, in microseconds.
+/// The duration of the animated request's round trip across the system diagram, in microseconds.
 pub const TRIP_US: u64 = 2_400_000;
 /// The longest that one sample takes to play.
 const SAMPLE_US_MAX: u64 = 450_000;
@@ -11,7 +26,7 @@ const GAP_US_MAX: u64 = 2_000_000;
 /// Steps that are at most this many samples apart in two runs differ only by chance.
 const JITTER: usize = 2;
 
-/// Returns the time that an audience gets to read a text, in microseconds.
+/// Returns the time to read a text, in microseconds: one second, plus 0.28 s for each word.
 pub fn reading_us(text: &str) -> u64 {
     1_000_000 + 280_000 * text.split_whitespace().count() as u64
 }
@@ -21,14 +36,22 @@ pub fn reading_us(text: &str) -> u64 {
 pub enum Line {
     /// What is at stake, or what a what-if changes.
     Opening,
+    /// The sentence of the tour with this index.
     Tour(usize),
+    /// The sentence of the step with this index.
     Step(usize),
     /// A step, and a sentence on the way from it to the next.
     Meanwhile(usize, &'static str),
 }
 
-/// A place in the story. Its methods take `is_whole`, which says whether the story has the file's
-/// sentences. Those describe only the baseline, so any other run has just the title of each step.
+/// The position of a sentence in the story. The fields are compared in order.
+#[derive(PartialEq, Eq, PartialOrd)]
+struct SentencePosition {
+    steps_told: usize,
+    asides: usize,
+}
+
+/// A position in the story.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Playhead {
     /// The sample that is shown.
@@ -37,6 +60,7 @@ pub struct Playhead {
     pub steps_told: usize,
     /// How many sentences have followed the latest step, or the opening.
     asides: usize,
+    /// Whether the story is still at its opening or its tour.
     is_opening: bool,
     /// How much longer the story stays at this stop.
     wait_us: u64,
@@ -45,7 +69,7 @@ pub struct Playhead {
 }
 
 /// Lists the stops after the opening, one for each sentence.
-fn stops(run: &IncidentRun, is_whole: bool) -> Vec<Playhead> {
+fn stops(run: &IncidentRun, is_narrated: bool) -> Vec<Playhead> {
     let incident = run.incident;
     let mut stops = Vec::new();
     for asides in 1..=incident.tour.len() {
@@ -63,7 +87,7 @@ fn stops(run: &IncidentRun, is_whole: bool) -> Vec<Playhead> {
         }
     }
 
-    if !is_whole {
+    if !is_narrated {
         stops.retain(|stop| stop.asides == 0);
     }
     stops
@@ -89,42 +113,43 @@ impl Playhead {
 
     /// Goes to a sample, with all its steps told.
     pub fn at(run: &IncidentRun, at: usize) -> Playhead {
-        let is_whole = true;
-        let latest_stop = stops(run, is_whole).into_iter().rfind(|stop| stop.at <= at);
+        let is_narrated = true;
+        let latest_stop = stops(run, is_narrated).into_iter().rfind(|stop| stop.at <= at);
         Playhead { at, is_opening: false, ..latest_stop.unwrap_or_default() }
     }
 
     /// Returns a key that orders the story's sentences.
-    const fn position(self) -> (usize, usize) {
-        (self.steps_told, self.asides)
+    const fn position(self) -> SentencePosition {
+        SentencePosition { steps_told: self.steps_told, asides: self.asides }
     }
 
-    pub fn next(self, run: &IncidentRun, is_whole: bool) -> Option<Playhead> {
-        stops(run, is_whole).into_iter().find(|stop| stop.position() > self.position())
+    pub fn next(self, run: &IncidentRun, is_narrated: bool) -> Option<Playhead> {
+        stops(run, is_narrated).into_iter().find(|stop| stop.position() > self.position())
     }
 
     /// Returns the stop before this position, unless that is the opening.
-    pub fn previous(self, run: &IncidentRun, is_whole: bool) -> Option<Playhead> {
-        stops(run, is_whole).into_iter().rfind(|stop| self.has_passed(*stop))
+    pub fn previous(self, run: &IncidentRun, is_narrated: bool) -> Option<Playhead> {
+        stops(run, is_narrated).into_iter().rfind(|stop| self.has_passed(*stop))
     }
 
-    /// Returns whether the story is at a later sentence than a stop, or has played on from it.
+    /// Returns whether the story is at a later sentence than `stop`, or has played on from it.
     fn has_passed(self, stop: Playhead) -> bool {
         if self.position() == stop.position() {
+            // `Playhead::at` can leave the tour without changing the position or the sample.
             self.at > stop.at || self.is_opening != stop.is_opening
         } else {
             self.position() > stop.position()
         }
     }
 
-    pub fn is_over(self, run: &IncidentRun, is_whole: bool) -> bool {
+    pub fn is_over(self, run: &IncidentRun, is_narrated: bool) -> bool {
         self.at >= run.incident.last_sample()
             && self.wait_us == 0
-            && self.next(run, is_whole).is_none()
+            && self.next(run, is_narrated).is_none()
     }
 
-    pub fn line(self, run: &IncidentRun, is_whole: bool) -> Line {
-        let aside = if is_whole { self.asides.checked_sub(1) } else { None };
+    pub fn line(self, run: &IncidentRun, is_narrated: bool) -> Line {
+        let aside = if is_narrated { self.asides.checked_sub(1) } else { None };
         if self.is_opening {
             return aside.map_or(Line::Opening, Line::Tour);
         }
@@ -141,8 +166,10 @@ impl Playhead {
         run.timeline().get(index).map(|event| event.step)
     }
 
-    /// Plays for some time, but not beyond what `run` has simulated.
-    pub fn play(&mut self, run: &IncidentRun, is_whole: bool, micros: u64) {
+    /// Plays for `micros` of real time: finishes the pause at the current stop, then advances
+    /// through the samples, and pauses again on reaching the next stop. Never passes the end of
+    /// what `run` has simulated.
+    pub fn play(&mut self, run: &IncidentRun, is_narrated: bool, micros: u64) {
         let waited = micros.min(self.wait_us);
         self.wait_us -= waited;
         if self.wait_us > 0 {
@@ -150,8 +177,8 @@ impl Playhead {
         }
 
         let latest_stop =
-            stops(run, is_whole).into_iter().rfind(|stop| stop.position() <= self.position());
-        let next_stop = self.next(run, is_whole);
+            stops(run, is_narrated).into_iter().rfind(|stop| stop.position() <= self.position());
+        let next_stop = self.next(run, is_narrated);
         let from = latest_stop.map_or(0, |stop| stop.at);
         let to = next_stop.map_or(run.incident.last_sample(), |stop| stop.at);
         let sample_us = sample_duration_us(from, to);
@@ -166,29 +193,31 @@ impl Playhead {
         if let Some(stop) = next_stop
             && stop.at <= self.at
         {
-            let text = run.sentence(stop.line(run, is_whole), is_whole).unwrap_or_default();
+            let text = run.sentence(stop.line(run, is_narrated), is_narrated).unwrap_or_default();
             *self = Playhead { at: self.at, wait_us: reading_us(text), ..stop };
         }
     }
 }
 
 impl IncidentRun {
-    /// Returns the story's sentence for a step. Only `says` holds whenever the step occurs.
-    fn step_sentence(&self, step: usize, is_whole: bool) -> &'static str {
+    /// Returns the story's sentence for a step. The longer texts (`tells` and `details`) describe
+    /// the baseline, unless the step occurs only in what-ifs. The title (`says`) is true in any
+    /// run.
+    fn step_sentence(&self, step: usize, is_narrated: bool) -> &'static str {
         let step = self.incident.step(step);
-        if is_whole || step.only_in_what_ifs {
+        if is_narrated || step.only_in_what_ifs {
             step.tells.as_ref().unwrap_or(&step.details)
         } else {
             &step.says
         }
     }
 
-    /// Returns the text of a line. That of the opening depends on more than the run.
-    pub fn sentence(&self, line: Line, is_whole: bool) -> Option<&'static str> {
+    /// Returns the text of a line, or `None` for the opening, whose text the caller must supply.
+    pub fn sentence(&self, line: Line, is_narrated: bool) -> Option<&'static str> {
         match line {
             Line::Opening => None,
             Line::Tour(stop) => Some(&self.incident.tour[stop].says),
-            Line::Step(step) => Some(self.step_sentence(step, is_whole)),
+            Line::Step(step) => Some(self.step_sentence(step, is_narrated)),
             Line::Meanwhile(_, text) => Some(text),
         }
     }

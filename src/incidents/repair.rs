@@ -1,7 +1,11 @@
 //! The repairs that a user can make during a replay.
 //!
-//! A repair moves one of the scenario's own inputs to the present moment. The run up to that moment
-//! stays the same, and the services' rules decide what follows.
+//! An incident file lists the possible repairs. Each edits the scenario in one of three ways: it
+//! undoes a service's command, ends a fault, or brings the operators' actions forward. The edit
+//! takes effect at the present moment, so the run up to then stays the same, and the simulation
+//! decides what follows.
+//!
+//! A command's `confirm` is the delay after which it is rolled back, and zero means never.
 
 use super::IncidentRun;
 use super::format::{Means, Repair};
@@ -20,9 +24,11 @@ pub enum Obstacle {
 }
 
 impl Repair {
-    /// Returns the scenario with this repair at the time `at`, unless it has been made by then.
+    /// Returns the scenario with this repair made at `at`. Returns `None` if there is nothing to
+    /// repair at that time, or if the result is invalid.
     pub fn apply(&self, scenario: &Scenario, at: Instant) -> Option<Scenario> {
         let at = Span(at.0);
+        // Drop the expected verdicts and the `faultlab matrix` cell, which describe the original.
         let mut changed = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
         let ProtocolSpec::Mesh(graph) = &mut changed.protocol else { return None };
         match &self.by {
@@ -101,7 +107,8 @@ fn advance_actions(graph: &mut MeshSpec, ids: &[String], at: Span) -> Option<()>
 }
 
 impl IncidentRun {
-    /// Returns the repair that is possible at the latest sample, and `scenario` with it at `at`.
+    /// Finds the first repair that is possible at the latest sample. Returns it, and `scenario`
+    /// with the repair made at `at`.
     pub fn next_repair(
         &self,
         scenario: &Scenario,
@@ -111,6 +118,7 @@ impl IncidentRun {
         for repair in self.incident.repairs.iter().filter(|repair| self.holds_now(&repair.when)) {
             match repair.apply(scenario, at) {
                 Some(changed) => return Ok((repair, changed)),
+                // The sample still calls for the repair, but the scenario cannot take it again.
                 None => is_under_way = true,
             }
         }

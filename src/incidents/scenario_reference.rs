@@ -1,4 +1,7 @@
 //! How lessons, talks and incidents refer to the scenario that they run.
+//!
+//! A built-in name may be *pinned* to a release, as in `facebook-2021@0.3.0`, to get the scenario
+//! as that release had it. A `path` locates the reference in its file, for error messages.
 
 use serde::{Deserialize, Serialize};
 
@@ -103,6 +106,7 @@ fn with_what_ifs(pinned: &str, what_ifs: &[String], path: &[Step]) -> Result<Sce
             .map_err(|error| Problem::at(path, error.wording.message, error.wording.expected));
     }
 
+    // The name is pinned, so apply today's what-ifs to the earlier release's scenario.
     let mut scenario = built_in(pinned, path)?;
     for index in indices {
         let what_if = &incident.what_ifs[index];

@@ -1,4 +1,10 @@
 //! Distinguishes the steps that a scenario dictates from those that its run produces.
+//!
+//! A step is an event of an incident's timeline. An *input* is something that the scenario
+//! schedules: the start or end of a fault, an operator's action, a command or a release. A step
+//! counts as scripted if it occurs at one of the `input_samples` and its condition
+//! `reads_only_inputs`. For example, instances that stop at the time of a scheduled crash are
+//! scripted, but the resulting drop in the success rate is not.
 
 use super::format::{Condition, Incident, Measure};
 use crate::faults::FaultSpec;
@@ -48,7 +54,8 @@ const fn fault_duration(fault: &FaultSpec) -> Option<Span> {
 }
 
 impl Incident {
-    /// Returns whether a condition reads only what an input can set directly.
+    /// Returns whether every gauge in a condition counts instances in a state that an input can set
+    /// directly.
     pub(super) fn reads_only_inputs(&self, condition: &Condition) -> bool {
         use State::{Connected, Disconnected, Paused, Published, Restoring, Running, Starting};
         let (Condition::Above(gauge, _) | Condition::Below(gauge, _)) = condition else {

@@ -1,7 +1,9 @@
-//! The samples of the built-in incidents and their what-ifs, so that any minute can be shown at once.
+//! Precomputed samples of the built-in incidents and their what-ifs, so that the user can jump to
+//! any time without waiting for the simulation.
 //!
-//! An unoptimised build needs many seconds to simulate a day. A stored run is found by its scenario
-//! and seed, so a changed one is simulated afresh, and a test compares each with a real run.
+//! A sample holds every service's counters for one simulated second. An unoptimised build needs
+//! many seconds to simulate a day. A stored run is found by its scenario and seed, so a changed one
+//! is simulated afresh, and a test compares each with a real run.
 
 use std::sync::Arc;
 
@@ -13,12 +15,15 @@ use crate::lab::replay::token::stable_hash;
 use crate::lab::session::service_samples::{Sample, Samples, Service};
 use crate::sim::FaultId;
 
-/// One run on each line: its key, and its changes as compressed JSON.
+/// One run on each line: its key, then a list of `Change`s as JSON, deflated and in Base64.
 const FILE: &str = include_str!("../../assets/incidents/samples.snap");
 
-/// The services that differ from the sample before, with their indices, and the active faults.
+/// One sample: the index and counters of each service that differs from the previous sample, and
+/// the ids of the active faults.
 type Change = (Vec<(usize, Vec<u32>)>, Vec<u32>);
 
+/// Returns the prefix of a run's line in `FILE`, including the space that separates it from the
+/// data.
 fn key(scenario: &Scenario, seed: u64) -> String {
     let hash = stable_hash(format!("{seed} {}", scenario.to_ron()).as_bytes());
     format!("{hash:016x} ")

@@ -1,4 +1,15 @@
 //! Converts between simulated time and the UTC time of the real incident.
+//!
+//! A run is sampled once per simulated second. The incident file's `Clock` says how much real time
+//! such a second represents, and that scale may change during the run. For example, with `starts:
+//! "04:00", second_is: "1m", then: [(from: "06:00", second_is: "1h")]`:
+//!
+//! ```text
+//! sample   0      1      ...   120    121    122
+//! UTC      04:00  04:01  ...   06:00  07:00  08:00
+//! ```
+//!
+//! A `Stretch` is one entry of `then`. A `Scale` is such a period with its first sample worked out.
 
 use std::fmt;
 use std::str::FromStr;
@@ -151,6 +162,7 @@ impl Clock {
         }
     }
 
+    /// Returns the last period for which `has_begun` holds.
     fn latest_scale(&self, has_begun: impl Fn(&Scale) -> bool) -> Scale {
         self.scales().take_while(has_begun).last().expect("the first stretch begins at the start")
     }
@@ -277,6 +289,7 @@ impl super::Incident {
     /// Rewrites `25 Jul 20:50` as `20:50+6`, if the text begins with a day of the incident.
     fn date_to_day_offset(&self, text: &str) -> Option<String> {
         let (date, time) = text.trim().rsplit_once(' ')?;
+        // `parse_time` reads the number of days as a `u16`.
         let last_day = (self.clock.time(self.last_sample()).0 / DAY).min(u16::MAX.into());
         let day =
             (0..=last_day).find(|&day| self.clock.day_name(day).eq_ignore_ascii_case(date))?;

@@ -1,4 +1,12 @@
 //! Checks that every name in an incident file refers to something, and that values are in range.
+//!
+//! `check_incident` is the entry point, and stops at the first problem. `format` defines the terms.
+//!
+//! A `path` locates a value in the file: `[Field("facts"), Item(2)]` is the third fact, and
+//! `Item(0)` of an enum value is its first argument. A check reports a path relative to the value
+//! that it was given, so `&[]` means that value itself. Its caller prepends the rest with
+//! `Problem::under`. The type `Step` here is one segment of a path; an event of the timeline is
+//! `super::Step`.
 
 use super::format::{
     Case, Condition, Element, Gauge, Incident, Means, Measure, Repair, Statistic, Test, TourStop,
@@ -32,10 +40,12 @@ const SCALE_MAX: usize = 1_000_000_000;
 
 type Checked = Result<(), Problem>;
 
+/// Reports a problem at `path` unless `holds`. `expected` tells the author what to write instead.
 fn require(holds: bool, path: &[Step], message: impl Into<String>, expected: &str) -> Checked {
     if holds { Ok(()) } else { Err(Problem::at(path, message, expected)) }
 }
 
+/// Requires `name` to be one of `names`. `what` is their kind, such as `a gauge`.
 fn require_known<'a>(
     path: &[Step],
     name: &str,
@@ -69,6 +79,7 @@ fn check_entries<T>(
     Ok(())
 }
 
+/// Requires `found` to be from 1 to `most`.
 fn check_count(path: &[Step], found: usize, most: usize, what: &str) -> Checked {
     let message = format!("the number of {what}, {found}, is out of range");
     require((1..=most).contains(&found), path, message, &format!("1 to {most}"))
@@ -122,6 +133,7 @@ fn check_number(path: &[Step], value: f64) -> Checked {
 
 /// Checks that each column of the table of what-ifs has a name of its own.
 fn check_columns(incident: &Incident) -> Checked {
+    // The table has these two columns besides those of the figures.
     let mut taken = vec!["change", "unfinished_percent"];
     for (index, (name, figure)) in incident.figures.iter().enumerate() {
         let path = [Field("figures"), Entry(index)];
@@ -138,6 +150,7 @@ fn check_columns(incident: &Incident) -> Checked {
     Ok(())
 }
 
+/// Returns whether a condition contains a `For`.
 fn has_duration(condition: &Condition) -> bool {
     matches!(condition, Condition::For(..)) || condition.parts().iter().any(has_duration)
 }
@@ -599,6 +612,7 @@ impl NameChecker<'_> {
     fn check_repairs(self) -> Checked {
         let Incident { repairs, no_repair, .. } = self.incident;
         check_each(&[Field("repairs")], repairs, |repair| self.check_repair(repair))?;
+        // Only a file without repairs may omit `no_repair`.
         if no_repair.is_empty() {
             let message = "nothing says why no repair is possible at other times";
             return require(repairs.is_empty(), &[Field("repairs")], message, "a `no_repair` too");

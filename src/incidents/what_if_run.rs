@@ -1,5 +1,9 @@
 //! Simulates an incident from start to end, optionally with what-ifs applied, and keeps only the
 //! periodic measurements.
+//!
+//! A what-if is a named change to the scenario's settings. The *tour* introduces the system before
+//! the outage, and one of its stops may show a `Supposition`: a run with other settings, at one
+//! time.
 
 use std::ops::ControlFlow;
 

@@ -1,4 +1,7 @@
 //! Says whose idea a what-if is, what it assumes and what it changes in the outcome.
+//!
+//! A what-if is a named change to an incident's scenario, and the *baseline* is the run without
+//! any. A *step* is an event of the timeline, and the *cascade* is the steps from fault to failure.
 
 use super::IncidentRun;
 use super::format::{Step, WhatIf};
@@ -23,7 +26,8 @@ impl WhatIf {
 }
 
 impl IncidentRun {
-    /// Explains why a step that one of the what-ifs brings about alone does not occur in this run.
+    /// Handles what-ifs that cancel out: one of them, applied alone, adds a step that this run
+    /// lacks. Names that step and its missing cause.
     fn explain_averted_step(&self, what_ifs: &[usize]) -> Option<String> {
         let incident = self.incident;
         let step = what_ifs.iter().find_map(|&what_if| self.first_averted_step(what_if))?;
@@ -39,7 +43,8 @@ impl IncidentRun {
         ))
     }
 
-    /// Finds the first step that a what-if brings about alone, but that this run lacks.
+    /// Finds the first step that this run lacks, among those that `what_if` adds when applied
+    /// alone.
     fn first_averted_step(&self, what_if: usize) -> Option<&'static Step> {
         let incident = self.incident;
         let scenario = incident.scenario_with(&[what_if]).ok()?;
@@ -60,8 +65,10 @@ impl IncidentRun {
         Some(self.incident.step(missing.step))
     }
 
-    /// Explains the result of this complete run, to which `what_ifs` were applied. The file's own
-    /// sentence is checked only for its what-if alone, so others get one from their steps.
+    /// Explains the result of this complete run, to which `what_ifs` were applied.
+    ///
+    /// The result that the file states for a what-if is tested only with that what-if alone. In any
+    /// other case, the explanation comes from comparing the steps of the runs.
     pub fn what_if_result(&self, what_ifs: &[usize]) -> String {
         let incident = self.incident;
         if let [only] = what_ifs

@@ -1,4 +1,11 @@
 //! The source of a run: a scenario or a replay.
+//!
+//! A *scenario* describes a system and its faults. A *replay* is a saved run, and a *replay token*
+//! is a replay encoded as a string that can be pasted.
+//!
+//! The `is_*` functions recognise the other kinds of RON file. They read the file's first token,
+//! which `locate` finds for an empty path. RON lets a file omit the struct's name there, so they
+//! also look for a field that is typical of the kind.
 
 use std::path::Path;
 
@@ -33,6 +40,7 @@ impl RunSource {
         if token::is_meant(text) {
             return Ok(RunSource::Replay(Box::new(Replay::from_token(text)?)));
         }
+        // A replay stores a hash of its run in the field `digest`. A scenario has no such field.
         if has_field(text, "digest") {
             return Ok(RunSource::Replay(Box::new(Replay::from_ron(file, text)?)));
         }
@@ -45,34 +53,47 @@ impl RunSource {
     /// # Errors
     /// Never fails in practice: a test parses every built-in scenario.
     pub fn find(name: &str, loosely: bool) -> Option<Result<RunSource, ReplayError>> {
-        let exact = protocols::find(name).map(builtin::steady);
-        let exact = exact.as_deref().unwrap_or(name);
-        let is =
-            |name: &str| builtin::SCENARIOS.iter().chain(MOMENTS).find(|(known, _)| *known == name);
-        let found = is(exact).or_else(|| {
-            let steady = name_lookup::protocol(name).map(builtin::steady);
-            let names = builtin::SCENARIOS.iter().map(|(name, _)| *name);
-            let meant = steady.ok().or_else(|| name_lookup::find(name, names).map(str::to_owned));
-            meant.filter(|_| loosely).and_then(|name| is(&name))
-        });
-        found.map(|(name, text)| RunSource::scenario(name, name, text))
+        // A protocol's name means its steady scenario, which has no faults.
+        let steady = protocols::find(name).map(builtin::steady);
+        let mut found = find_builtin(steady.as_deref().unwrap_or(name));
+        if found.is_none() && loosely {
+            found = find_builtin_loosely(name);
+        }
+
+        let (name, text) = found?;
+        Some(RunSource::scenario(name, name, text))
     }
 
     fn scenario(name: &str, file: &str, text: &str) -> Result<RunSource, ReplayError> {
-        let described = read_described(file, text);
-        let described = described.map_err(|report| ReplayError::Unreadable(Box::new(report)))?;
+        let described = read_described(file, text)
+            .map_err(|report| ReplayError::Unreadable(Box::new(report)))?;
         Ok(RunSource::Scenario(name.to_owned(), Box::new(described)))
     }
+}
+
+/// Returns the name and text of the built-in scenario that has exactly this name. That includes the
+/// `MOMENTS`, which are short scripted scenarios.
+fn find_builtin(name: &str) -> Option<(&'static str, &'static str)> {
+    builtin::SCENARIOS.iter().chain(MOMENTS).find(|(known, _)| *known == name).copied()
+}
+
+/// Like `find_builtin` for the name of a protocol or a scenario, but ignores case and separators.
+fn find_builtin_loosely(typed: &str) -> Option<(&'static str, &'static str)> {
+    if let Ok(protocol) = name_lookup::protocol(typed) {
+        return find_builtin(&builtin::steady(protocol));
+    }
+    let names = builtin::SCENARIOS.iter().map(|(name, _)| *name);
+    find_builtin(name_lookup::find(typed, names)?)
 }
 
 /// Returns whether a file's text is a lesson: it starts with `Lesson`, or it has a `beats` field
 /// (the list of steps) and is not a talk.
 pub fn is_lesson(text: &str) -> bool {
-    text[locate(text, &[])] == *"Lesson" || has_field(text, "beats") && !is_talk(text)
+    text[locate(text, &[])] == *"Lesson" || (has_field(text, "beats") && !is_talk(text))
 }
 
 /// Returns whether a file's text is a talk (a prepared presentation): it starts with `Talk` or has
-/// a `runs` field.
+/// a `runs` or `slides` field.
 pub fn is_talk(text: &str) -> bool {
     text[locate(text, &[])] == *"Talk" || has_field(text, "runs") || has_field(text, "slides")
 }

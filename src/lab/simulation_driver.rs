@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use crate::sim::collections::Sort;
 use crate::sim::{Input, Instant, Sim, TimedInput, TraceSink};
 
 /// A point in a run, counted in steps. A step is one event or one input.
@@ -37,8 +36,8 @@ impl Clone for Driver {
 
 impl Driver {
     /// Creates a driver for a world in its initial state.
-    pub fn new(world: Box<dyn Sim>, journal: Vec<TimedInput>) -> Driver {
-        Driver { world, scheduled_inputs: Arc::new(journal), applied: 0, steps: 0 }
+    pub fn new(world: Box<dyn Sim>, inputs: Vec<TimedInput>) -> Driver {
+        Driver { world, scheduled_inputs: Arc::new(inputs), applied: 0, steps: 0 }
     }
 
     pub fn position(&self) -> Position {
@@ -70,10 +69,10 @@ impl Driver {
 
     /// Replaces the pending inputs, keeping those already applied.
     pub fn plan(&mut self, pending: impl IntoIterator<Item = TimedInput>) {
-        let mut journal = self.scheduled_inputs[..self.applied].to_vec();
-        journal.extend(pending);
-        journal[self.applied..].order_by_key(|timed_input| timed_input.at);
-        self.scheduled_inputs = Arc::new(journal);
+        let mut inputs = self.scheduled_inputs[..self.applied].to_vec();
+        inputs.extend(pending);
+        inputs[self.applied..].sort_by_key(|timed_input| timed_input.at);
+        self.scheduled_inputs = Arc::new(inputs);
     }
 
     /// Returns the time of the next step, or `None` if no events or inputs remain.
@@ -89,16 +88,22 @@ impl Driver {
     /// beyond the time `until`. Returns whether any step was taken.
     pub(crate) fn advance_to_record(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         // Stop one microsecond before the next scheduled input (such as a fault), because an input
-        // must be applied before any simulator event with the same time.
+        // must be applied before any simulator event with the same time. No event can precede an
+        // input at time zero, which gives `None`.
         let events_until = match self.scheduled_inputs.get(self.applied) {
             Some(timed_input) => {
                 timed_input.at.0.checked_sub(1).map(|before| until.min(Instant(before)))
             }
             None => Some(until),
         };
-        let moves = events_until.map_or(0, |until| self.world.advance_to_record(until, sink));
-        self.steps += moves;
-        moves > 0 || self.step(until, sink)
+        if let Some(events_until) = events_until {
+            let steps = self.world.advance_to_record(events_until, sink);
+            self.steps += steps;
+            if steps > 0 {
+                return true;
+            }
+        }
+        self.step(until, sink)
     }
 
     /// Takes the next step if it is due by `until`. Returns whether it did.
@@ -106,7 +111,7 @@ impl Driver {
         self.step_with(until, sink, |_, _| {})
     }
 
-    /// Does the same. If the step is an input, shows it to `before_input` first.
+    /// Like [`Driver::step`]. If the step is an input, shows it to `before_input` first.
     pub(crate) fn step_with(
         &mut self,
         until: Instant,
@@ -114,9 +119,12 @@ impl Driver {
         before_input: impl FnOnce(&Driver, &Input),
     ) -> bool {
         loop {
+            // Take the earlier of the next event and the next input. The input wins a tie.
             let event = self.world.next_at();
             let input = self.scheduled_inputs.get(self.applied);
-            if let Some(timed_input) = input.filter(|p| event.is_none_or(|event| p.at <= event)) {
+            if let Some(timed_input) = input
+                && event.is_none_or(|event| timed_input.at <= event)
+            {
                 if timed_input.at > until {
                     return false;
                 }

@@ -1,8 +1,12 @@
-//! The latest aborted write, for a user who asks why. No oracle reports one abort, because it
-//! violates no guarantee.
+//! Explains the latest aborted write to a user who asks why it failed.
+//!
+//! Explanations start from a *finding*, which is the report of an oracle (a property checker). No
+//! oracle reports a single abort, because it violates no guarantee, so this file builds the finding
+//! from the trace. It searches only the *current period*, which begins with the assessed fault.
 
 use super::Assessment;
 use crate::oracles::failures::available;
+use crate::oracles::finding_facts::Request;
 use crate::oracles::{Finding, Severity, Subject, finding_facts};
 use crate::sim::{ClientReport, EventKind, Outcome, ProtocolEvent, Record};
 
@@ -13,42 +17,59 @@ impl Assessment<'_> {
     /// Returns a finding for the latest abort of the current period, unless there is a failure of
     /// other requests or a violation to explain.
     pub(crate) fn abort(&self) -> Option<Finding> {
-        let recent = || {
-            let newest = self.session.newest_records().take(SEARCH_MAX);
-            newest.take_while(|it| it.at >= self.current.requests.since)
-        };
-        let is_abort = |it: &&Record| {
-            matches!(
-                it.what,
-                EventKind::Noted(ProtocolEvent::TransactionEnded { commit: false, .. })
-            )
-        };
-        let (client, serial) = finding_facts::request(recent().find(is_abort)?)?;
-        let own = || recent().filter(|it| finding_facts::request(it) == Some((client, serial)));
-        let is_retried = own().any(|it| {
-            matches!(
-                it.what,
-                EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. })
-            )
-        });
+        let latest_abort = self.period_records().find(|record| is_abort(record))?;
+        let request = finding_facts::request(latest_abort)?;
+        let (client, serial) = request;
         let subject = Subject::Call(client, serial);
-        let matters_more = |it: &Finding| {
-            it.is_safety()
-                || it.is_repeated_work()
-                || it.grade != Severity::Deviation && it.subject != subject
-        };
-        if is_retried || self.main_finding().is_some_and(matters_more) {
+
+        let has_succeeded_on_retry = self.records_of(request).any(is_successful_write);
+        if has_succeeded_on_retry
+            || self.main_finding().is_some_and(|finding| outweighs_abort(finding, subject))
+        {
             return None;
         }
-        let decided = own().filter(is_abort).last()?;
+
+        // The records are newest first, so the last abort among them is the original decision.
+        let decision = self.records_of(request).filter(|record| is_abort(record)).last()?;
+        let node = decision.who?;
         Some(Finding {
             property: available::KIND.property,
             grade: Severity::Failure,
             subject,
-            at: decided.at,
-            event: decided.id,
-            evidence: vec![decided.id],
-            text: format!("{} aborted the write {client}#{serial}", decided.who?),
+            at: decision.at,
+            event: decision.id,
+            evidence: vec![decision.id],
+            text: format!("{node} aborted the write {client}#{serial}"),
         })
     }
+
+    /// Iterates over the records of the current period, newest first.
+    fn period_records(&self) -> impl Iterator<Item = &Record> {
+        let since = self.current.requests.since;
+        let newest = self.session.newest_records().take(SEARCH_MAX);
+        newest.take_while(move |record| record.at >= since)
+    }
+
+    /// Iterates over a request's records in the current period, newest first.
+    fn records_of(&self, request: Request) -> impl Iterator<Item = &Record> {
+        self.period_records().filter(move |record| finding_facts::request(record) == Some(request))
+    }
+}
+
+const fn is_abort(record: &Record) -> bool {
+    matches!(record.what, EventKind::Noted(ProtocolEvent::TransactionEnded { commit: false, .. }))
+}
+
+const fn is_successful_write(record: &Record) -> bool {
+    matches!(
+        record.what,
+        EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. })
+    )
+}
+
+/// Returns whether a finding matters more than the abort of the request `aborted`. A `Deviation` is
+/// a tolerated error, so it does so only if it reports work that was done twice.
+fn outweighs_abort(finding: &Finding, aborted: Subject) -> bool {
+    let is_other_failure = finding.grade != Severity::Deviation && finding.subject != aborted;
+    finding.is_safety() || finding.is_repeated_work() || is_other_failure
 }

@@ -1,4 +1,7 @@
 //! The nodes at one moment: how many are running, which lead, and whether a quorum is left.
+//!
+//! A `scene` is a snapshot of the simulated world. In it, a node's `life` is its process state, and
+//! its `glance` is the role and *epoch* (term, view or ballot) that the node reports.
 
 use std::cmp::Reverse;
 
@@ -7,7 +10,6 @@ use super::Leadership;
 use crate::lab::Session;
 use crate::lab::session::track_service_calls::Phase;
 use crate::protocols::ProtocolSpec;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, NodeSnapshot, NodeStatus, ProcessState, Role, WorldSnapshot};
 
 /// The state of the nodes.
@@ -20,8 +22,8 @@ pub(crate) struct Cluster {
     pub running: usize,
     pub crashed: Vec<Address>,
     pub has_clients: bool,
-    /// Whether the protocol is a failure detector, which promises nothing to clients.
-    pub only_detects: bool,
+    /// Whether the protocol is a failure detector, which gives clients no guarantee.
+    pub is_failure_detector: bool,
     /// The quorum, if the protocol has one.
     pub voting: Option<Voting>,
     /// The nodes that have not crashed and consider themselves leader, highest epoch first.
@@ -50,10 +52,12 @@ pub(crate) struct Voting {
 }
 
 impl Voting {
+    /// Returns the number of voters beyond those that a write needs.
     pub(crate) fn spare(&self) -> usize {
         self.voters.len().saturating_sub(self.needed)
     }
 
+    /// Returns whether the quorum is lost.
     pub(crate) const fn is_lost(&self) -> bool {
         self.running < self.needed
     }
@@ -61,52 +65,44 @@ impl Voting {
 
 impl Cluster {
     pub(super) fn of(session: &Session, scene: &WorldSnapshot) -> Cluster {
-        let phase = |node: &NodeSnapshot| {
-            session.call_meter().map_or(Phase::Running, |meter| meter.instance(node.address).phase)
-        };
-        let nodes = || scene.nodes.iter();
-        let up = || nodes().filter(|node| node.life == ProcessState::Up);
         let leadership = session.facts().leadership;
-        let queues = up().map(|node| (node.address, node.inbox));
-        let mut backlogs: Vec<_> = queues.filter(|(_, queued)| *queued >= BACKLOG_MIN).collect();
-        backlogs.order_by_key(|(_, queued)| Reverse(*queued));
-        let gossips = session.custom_protocol().is_none()
-            && matches!(session.scenario().protocol, ProtocolSpec::Gossip(_));
-        let alive = nodes().filter(|node| node.life != ProcessState::Down);
-        let newest_update = alive.map(|node| node.glance.epoch).max().filter(|_| gossips);
-        let is_waiting = |node: &NodeSnapshot| {
-            let role = node.glance.role;
-            matches!(role, Role::Backup | Role::Candidate | Role::Follower | Role::PreCandidate)
-        };
-        let coordinator = nodes().find(|node| node.glance.role == Role::Coordinator);
-        let crashed = nodes().filter(|node| node.life == ProcessState::Down);
+        let newest_update = newest_update(session, scene);
+        let desired = scene.nodes.iter().filter(|node| phase(session, node) != Phase::Standby);
+        let running = up_nodes(scene).filter(|node| phase(session, node) == Phase::Running);
+        let crashed = scene.nodes.iter().filter(|node| node.life == ProcessState::Down);
+        let informed = up_nodes(scene).filter(|node| Some(node.glance.epoch) == newest_update);
         Cluster {
             leadership,
-            desired: nodes().filter(|node| phase(node) != Phase::Standby).count(),
-            running: up().filter(|node| phase(node) == Phase::Running).count(),
+            desired: desired.count(),
+            running: running.count(),
             crashed: crashed.map(|node| node.address).collect(),
             has_clients: scene.clients > 0,
-            only_detects: matches!(
+            is_failure_detector: matches!(
                 session.scenario().protocol,
                 ProtocolSpec::PhiAccrual(_) | ProtocolSpec::Swim(_)
             ),
             voting: voting(session, scene),
             leaders: leaders(scene).iter().map(|node| (node.address, node.glance)).collect(),
-            awaits_leader: up().any(is_waiting),
-            coordinator: coordinator
-                .filter(|_| leadership == Leadership::Fixed)
-                .map(|it| it.address),
-            backlogs,
-            informed: up().filter(|node| Some(node.glance.epoch) == newest_update).count(),
+            awaits_leader: up_nodes(scene).any(|node| needs_leader(node.glance.role)),
+            coordinator: coordinator(scene, leadership),
+            backlogs: backlogs(scene),
             newest_update,
+            informed: informed.count(),
         }
     }
 
-    /// Returns whether one node leads until it is replaced. A custom protocol declares nothing, so
-    /// the roles of its nodes decide.
+    /// Returns those of `nodes` that are crashed.
+    pub(super) fn crashed_among(&self, nodes: &[Address]) -> Vec<Address> {
+        nodes.iter().copied().filter(|node| self.crashed.contains(node)).collect()
+    }
+
+    /// Returns whether one node leads until it is replaced. A custom protocol does not declare its
+    /// kind of leadership, so it qualifies once any node has been leader.
     pub(crate) fn has_stable_leader(&self, session: &Session) -> bool {
-        self.leadership == Leadership::Stable
-            || session.custom_protocol().is_some() && session.panel().truth().last_led().is_some()
+        if self.leadership == Leadership::Stable {
+            return true;
+        }
+        session.custom_protocol().is_some() && session.panel().truth().last_led().is_some()
     }
 }
 
@@ -114,8 +110,48 @@ impl Cluster {
 pub(crate) fn leaders(scene: &WorldSnapshot) -> Vec<&NodeSnapshot> {
     let leads = |node: &&NodeSnapshot| node.glance.role.leads() && node.life != ProcessState::Down;
     let mut leaders: Vec<&NodeSnapshot> = scene.nodes.iter().filter(leads).collect();
-    leaders.order_by_key(|node| Reverse(node.glance.epoch));
+    leaders.sort_by_key(|node| Reverse(node.glance.epoch));
     leaders
+}
+
+/// Iterates over the nodes that are neither crashed nor paused.
+fn up_nodes(scene: &WorldSnapshot) -> impl Iterator<Item = &NodeSnapshot> {
+    scene.nodes.iter().filter(|node| node.life == ProcessState::Up)
+}
+
+/// Returns the phase of a service instance. Any other node counts as running.
+fn phase(session: &Session, node: &NodeSnapshot) -> Phase {
+    session.call_meter().map_or(Phase::Running, |meter| meter.instance(node.address).phase)
+}
+
+const fn needs_leader(role: Role) -> bool {
+    matches!(role, Role::Backup | Role::Candidate | Role::Follower | Role::PreCandidate)
+}
+
+fn coordinator(scene: &WorldSnapshot, leadership: Leadership) -> Option<Address> {
+    if leadership != Leadership::Fixed {
+        return None;
+    }
+    let node = scene.nodes.iter().find(|node| node.glance.role == Role::Coordinator)?;
+    Some(node.address)
+}
+
+fn backlogs(scene: &WorldSnapshot) -> Vec<(Address, usize)> {
+    let backlogged = up_nodes(scene).filter(|node| node.inbox >= BACKLOG_MIN);
+    let mut backlogs: Vec<_> = backlogged.map(|node| (node.address, node.inbox)).collect();
+    backlogs.sort_by_key(|(_, queued)| Reverse(*queued));
+    backlogs
+}
+
+/// Returns the version of the newest gossip update, which a node's status gives as its epoch.
+fn newest_update(session: &Session, scene: &WorldSnapshot) -> Option<u64> {
+    let is_gossip = session.custom_protocol().is_none()
+        && matches!(session.scenario().protocol, ProtocolSpec::Gossip(_));
+    if !is_gossip {
+        return None;
+    }
+    let alive = scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
+    alive.map(|node| node.glance.epoch).max()
 }
 
 fn voting(session: &Session, scene: &WorldSnapshot) -> Option<Voting> {

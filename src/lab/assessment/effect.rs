@@ -9,12 +9,16 @@ use crate::sim::{Content, CrashDurability};
 pub(crate) enum FaultEffect {
     NodesDown,
     Paused,
+    /// Messages from the node are lost.
     LostOutbound,
+    /// Messages to the node are lost.
     LostInbound,
     LostBothWays,
     DelayedMessages,
     WrongClock,
+    /// Writes to the disk finish late or never.
     PendingWrites,
+    /// Writes are acknowledged before they are durable.
     UnsyncedWrites,
     DroppedRequests,
     DelayedRequests,
@@ -29,18 +33,17 @@ pub(crate) enum FaultEffect {
 
 /// Returns whether a fault can destroy or falsify state, rather than only lose or delay messages.
 pub(crate) fn corrupts_state(spec: &FaultSpec) -> bool {
-    use FaultEffect as S;
     match spec {
         FaultSpec::CrashRecovery { disk, .. } => *disk == CrashDurability::Wiped,
         FaultSpec::After { fault, .. } => corrupts_state(fault),
         _ => matches!(
             FaultEffect::from_fault(spec),
-            S::UnsyncedWrites
-                | S::StaleData
-                | S::CorruptData
-                | S::ConflictingMessages
-                | S::FalseMessages
-                | S::ReplayedMessages
+            FaultEffect::UnsyncedWrites
+                | FaultEffect::StaleData
+                | FaultEffect::CorruptData
+                | FaultEffect::ConflictingMessages
+                | FaultEffect::FalseMessages
+                | FaultEffect::ReplayedMessages
         ),
     }
 }
@@ -63,13 +66,15 @@ impl FaultEffect {
             F::Partition { kind: Cut::CannotSend, .. } => FaultEffect::LostOutbound,
             F::Partition { kind: Cut::CannotReceive, .. } => FaultEffect::LostInbound,
             F::Partition { .. } => FaultEffect::LostBothWays,
-            F::SlowLink { .. } if matches!(spec.sentence(), Some(Sentence::Fire { .. })) => {
+            // A script's commands are encoded as faults. This one makes a timer fire early.
+            F::SlowLink { .. } if matches!(spec.script_step(), Some(Sentence::Fire { .. })) => {
                 FaultEffect::WrongClock
             }
             F::Slow { .. } | F::SlowLink { .. } => FaultEffect::DelayedMessages,
             F::ClockStep { .. } | F::ClockDrift { .. } => FaultEffect::WrongClock,
             F::SlowDisk { .. } | F::FrozenDisk { .. } => FaultEffect::PendingWrites,
             F::ForgetfulDisk { .. } | F::EarlyAnswer { .. } => FaultEffect::UnsyncedWrites,
+            // A gray failure drops requests, unless it has a delay.
             F::Gray { delay: None, .. } | F::GrayLink { .. } | F::Errors { .. } => {
                 FaultEffect::DroppedRequests
             }
@@ -90,6 +95,7 @@ impl FaultEffect {
             F::Config { .. } | F::OwnSetting { .. } | F::SoftwareBug { .. } => {
                 FaultEffect::WrongSettings
             }
+            // `After` wraps another fault, which it applies once a trigger fires.
             F::After { fault, .. } => FaultEffect::from_fault(fault),
         }
     }

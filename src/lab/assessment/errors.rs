@@ -1,15 +1,23 @@
 //! Errors: the incorrect internal states that faults cause, and that may lead to failures.
+//!
+//! [`list`] collects the errors of a period from the oracles' findings, from the state of the
+//! cluster and from the fault's immediate effect, and puts the most informative first.
+//!
+//! A *finding* is the report of an oracle (a property checker), and an *episode* is a finding with
+//! the time at which it ended. A *breach* is a finding that one of the protocol's safety invariants
+//! is violated. A fault is *latent* until it changes the run. `run.flow` is set only if the
+//! scenario is a service graph.
 
 use std::cmp::Reverse;
 
 use super::findings::Episode;
-use super::properties::{self, SERIOUS};
+use super::properties::{self, is_serious};
 use super::{AssessedFault, Assessment, Evidence, Failure, FaultEffect, Leadership, Scope, Sign};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::oracles::errors::{false_suspicion, lagging_replica, membership_accuracy};
-use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::collections::Sort;
+use crate::oracles::{Finding, Kind, Severity, Subject, display_names};
+use crate::protocols::mesh::ServiceGraph;
 use crate::sim::{Address, CrashDurability, Instant};
 
 #[derive(Clone, Debug)]
@@ -21,7 +29,7 @@ pub(crate) struct Error<'a> {
 
 #[derive(Clone, Debug)]
 pub(crate) enum ErrorKind<'a> {
-    /// An oracle found it. This is the most telling finding of its property.
+    /// An oracle found it. This is the most relevant finding of its property.
     Found { finding: &'a Finding, ended: Option<Instant> },
     /// Nodes are down, as the records of their crashes show.
     Outage(Outage),
@@ -31,7 +39,8 @@ pub(crate) enum ErrorKind<'a> {
     LostState(Vec<Address>, Evidence),
     /// The immediate effect of the fault on these nodes, such as lost messages.
     Direct(FaultEffect, Vec<Address>, Evidence),
-    /// These nodes equivocate, but their two copies are not known to have contradicted each other.
+    /// These nodes equivocate, which is simulated by running two copies of each. The copies are not
+    /// known to have contradicted each other yet.
     TwoCopies(Vec<Address>, Evidence),
     /// There is a failure, but the run shows no error that has led to it.
     Unidentified,
@@ -59,6 +68,10 @@ pub(crate) enum Outage {
 }
 
 impl<'a> Error<'a> {
+    pub(super) const fn ongoing(kind: ErrorKind<'a>) -> Error<'a> {
+        Error { kind, is_over: false }
+    }
+
     pub(crate) const fn finding(&self) -> Option<&'a Finding> {
         match self.kind {
             ErrorKind::Found { finding, .. } => Some(finding),
@@ -67,30 +80,36 @@ impl<'a> Error<'a> {
     }
 }
 
+/// Lists the errors of a period, most important first.
 pub(super) fn list<'a>(
     run: &Assessment<'a>,
     scope: Scope<'_>,
     failures: &[Failure<'a>],
 ) -> Vec<Error<'a>> {
-    let violation = failures.iter().filter_map(Failure::violation).find(|it| it.is_safety());
-    // What an earlier fault goes on doing does not end with a later fault that is latent or healed.
-    let acts = |fault: &&AssessedFault| fault.activated.is_some();
-    let mut faults = run.faults.iter().filter(acts);
-    let fault = match scope.fault.filter(acts) {
-        Some(own) if own.healed.is_none() => Some(own),
-        own => faults.rfind(|fault| fault.healed.is_none()).or(own),
-    };
-    let longest_queue = run.cluster.backlogs.first();
-    let backlog = longest_queue.map(|&(node, queued)| ErrorKind::Backlog { node, queued });
-    let mut errors = found(run, scope, violation.is_some());
-    errors.extend(backlog.map(|kind| Error { kind, is_over: false }));
+    let violation =
+        failures.iter().filter_map(Failure::violation).find(|finding| finding.is_safety());
+    let has_violation = violation.is_some();
+    let fault = acting_fault(run, scope);
     let outage = present_outage(run);
-    let direct = fault.and_then(|fault| direct(run, fault));
-    let is_outage = |error: &Error<'_>| matches!(error.kind, ErrorKind::Outage(_));
-    errors.extend(direct.filter(|it| outage.is_none() || !is_outage(it)));
-    errors.extend(outage.map(|outage| Error { kind: ErrorKind::Outage(outage), is_over: false }));
+
+    let mut errors = found_by_oracles(run, scope, has_violation);
+    if let Some(&(node, queued)) = run.cluster.backlogs.first() {
+        errors.push(Error::ongoing(ErrorKind::Backlog { node, queued }));
+    }
+    if let Some(effect) = fault.and_then(|fault| direct(run, fault)) {
+        // List one outage only. The present one takes all faults into account, so it wins.
+        let is_second_outage = outage.is_some() && matches!(effect.kind, ErrorKind::Outage(_));
+        if !is_second_outage {
+            errors.push(effect);
+        }
+    }
+    if let Some(outage) = outage {
+        errors.push(Error::ongoing(ErrorKind::Outage(outage)));
+    }
     errors.extend(lost_state(run, fault, violation));
-    errors.order_by_key(|error| Reverse(weight(error, fault, violation.is_some())));
+    errors.sort_by_key(|error| Reverse(weight(error, fault, has_violation)));
+
+    // Every failure comes from an error, even if the run does not show which.
     if errors.is_empty() && !failures.is_empty() {
         let is_over = failures.iter().all(|failure| failure.is_over);
         errors.push(Error { kind: ErrorKind::Unidentified, is_over });
@@ -98,82 +117,122 @@ pub(super) fn list<'a>(
     errors
 }
 
-/// Returns how well an error explains what clients see, or may be about to see. Higher is better.
+/// Returns the fault whose immediate effect is listed. That is the period's fault, unless it is
+/// latent or healed while another fault is still acting.
+fn acting_fault<'f>(run: &'f Assessment<'_>, scope: Scope<'f>) -> Option<&'f AssessedFault> {
+    let period_fault = scope.fault.filter(|fault| fault.activated.is_some());
+    if period_fault.is_some_and(|fault| fault.healed.is_none()) {
+        return period_fault;
+    }
+    let still_acting =
+        run.faults.iter().rfind(|fault| fault.activated.is_some() && fault.healed.is_none());
+    still_acting.or(period_fault)
+}
+
+/// Returns how well an error explains what clients see, or may be about to see. Higher is better,
+/// and only the order of the numbers matters.
 fn weight(error: &Error<'_>, fault: Option<&AssessedFault>, has_violation: bool) -> u8 {
-    let keeps_acting =
-        fault.is_some_and(|it| it.stage != FaultStatus::Healed && it.effect.keeps_harming());
+    let is_ongoing = !error.is_over;
+    let is_fault_harming = fault.is_some_and(AssessedFault::is_still_harming);
     let is_load = fault.is_some_and(|fault| fault.effect == FaultEffect::ExtraLoad);
     match &error.kind {
-        // Later errors only follow from the data loss, and vary with timing.
+        // A wiped disk ranks first, because the later errors follow from it and vary with timing.
         ErrorKind::LostState(..) if has_violation => 12,
-        ErrorKind::Found { finding, .. } if finding.grade == Severity::Breach && !error.is_over => {
-            11
-        }
-        ErrorKind::Outage(Outage::Total | Outage::QuorumLost) if !error.is_over => 10,
+        ErrorKind::Found { finding, .. } if finding.grade == Severity::Breach && is_ongoing => 11,
+        ErrorKind::Outage(Outage::Total | Outage::QuorumLost) if is_ongoing => 10,
+        // Under extra load, the queue is the fault's own effect.
         ErrorKind::Backlog { .. } if is_load => 9,
-        ErrorKind::Found { finding, .. } if properties::importance(finding) >= SERIOUS => {
-            match (error.is_over, keeps_acting) {
-                (false, _) => 8,
-                (true, false) => 6,
-                (true, true) => 1,
-            }
-        }
-        ErrorKind::Outage(Outage::Coordinator(_) | Outage::Required(_)) if !error.is_over => 7,
+        ErrorKind::Found { finding, .. } if is_serious(finding) && is_ongoing => 8,
+        ErrorKind::Outage(Outage::Coordinator(_) | Outage::Required(_)) if is_ongoing => 7,
+        // This error is over. It outranks the fault's effect only if the fault does no more harm.
+        ErrorKind::Found { finding, .. } if is_serious(finding) && !is_fault_harming => 6,
         ErrorKind::Backlog { .. } => 5,
         ErrorKind::LostState(..) => 4,
-        ErrorKind::Found { .. } => u8::from(!error.is_over) * 3,
-        _ if error.is_over => 2,
-        _ => 4,
+        ErrorKind::Found { .. } if is_ongoing => 3,
+        ErrorKind::Found { finding, .. } if is_serious(finding) => 1,
+        ErrorKind::Found { .. } => 0,
+        // What remains is mostly the fault's immediate effect.
+        _ if is_ongoing => 4,
+        _ => 2,
     }
 }
 
-/// Lists the errors that oracles found, one for each name, most important first.
-fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>, has_violation: bool) -> Vec<Error<'a>> {
+/// Lists the errors that oracles found, one for each display name, most important first.
+fn found_by_oracles<'a>(
+    run: &Assessment<'a>,
+    scope: Scope<'_>,
+    has_violation: bool,
+) -> Vec<Error<'a>> {
+    let mut episodes = best_episodes(run, scope, has_violation);
+    episodes.sort_by_key(|Episode { finding, .. }| {
+        (Reverse(properties::importance(finding)), properties::rank(finding), finding.at)
+    });
+    episodes.dedup_by_key(|episode| display_names::error_name(episode.finding.property));
+
+    let errors = episodes.into_iter().map(|Episode { finding, ended }| Error {
+        kind: ErrorKind::Found { finding, ended },
+        is_over: ended.is_some() || is_readmitted(run, finding),
+    });
+    errors.collect()
+}
+
+/// Returns the most relevant episode of each property that has an error in the period.
+fn best_episodes<'a>(
+    run: &Assessment<'a>,
+    scope: Scope<'_>,
+    has_violation: bool,
+) -> Vec<Episode<'a>> {
     // Any earlier breach may be the cause of a violation that clients see.
     let breaches_since = if has_violation { Instant::ZERO } else { run.violations_since(scope) };
-    let is_error = |episode: &Episode<'_>| match episode.finding.grade {
-        Severity::Breach => {
-            episode.finding.at >= breaches_since || properties::is_permanent(episode.finding)
-        }
-        _ => run.is_error(episode.finding),
-    };
     let targets = scope.fault.map_or(&[][..], |fault| &fault.targets);
-    let order = |episode: &Episode<'_>| {
-        let finding = episode.finding;
-        let is_about_target = match finding.subject {
-            Subject::Node(node) | Subject::Pair(_, node) => targets.contains(&node),
-            _ => false,
-        };
-        // Of errors that have ended, the latest says most. Of ongoing ones, the oldest does.
-        (episode.ended.is_none(), is_about_target, episode.ended, Reverse(finding.at))
-    };
+
     let mut best: Vec<Episode<'a>> = Vec::new();
-    for episode in run.findings.since(scope.since).filter(is_error) {
-        let known = best.iter().position(|it| it.finding.property == episode.finding.property);
-        let is_better = known.is_none_or(|known| order(&episode) > order(&best[known]));
+    for episode in run.findings.since(scope.since) {
+        let finding = episode.finding;
+        let is_error = match finding.grade {
+            Severity::Breach => finding.at >= breaches_since || properties::is_permanent(finding),
+            _ => run.is_error(finding),
+        };
+        if !is_error {
+            continue;
+        }
+
+        // Keep the more relevant of two episodes of one property. Skip an episode that only
+        // restates that a node is crashed, paused or partitioned.
+        let previous = best.iter().position(|other| other.finding.property == finding.property);
+        let is_better = previous
+            .is_none_or(|index| relevance(episode, targets) > relevance(best[index], targets));
         if is_better && !episode.is_plain_outage(run.session) {
-            known.map(|known| best.swap_remove(known));
+            if let Some(index) = previous {
+                best.swap_remove(index);
+            }
             best.push(episode);
         }
     }
-    best.order_by_key(|Episode { finding, .. }| {
-        (Reverse(properties::importance(finding)), properties::rank(finding), finding.at)
-    });
-    best.dedup_by_key(|episode| display_names::error_name(episode.finding.property));
-    let error = |Episode { finding, ended }| Error {
-        kind: ErrorKind::Found { finding, ended },
-        is_over: ended.is_some() || is_readmitted(run, finding),
+    best
+}
+
+/// Returns a sort key for the episodes of one property, given the fault's `targets`. Higher is
+/// more relevant.
+fn relevance(episode: Episode<'_>, targets: &[Address]) -> impl Ord + use<> {
+    let is_about_target = match episode.finding.subject {
+        Subject::Node(node) | Subject::Pair(_, node) => targets.contains(&node),
+        _ => false,
     };
-    best.into_iter().map(error).collect()
+    // Of errors that have ended, the latest is the most relevant. Of ongoing ones, the oldest is.
+    (episode.ended.is_none(), is_about_target, episode.ended, Reverse(episode.finding.at))
 }
 
 /// Returns whether `finding` declares a live node dead, and every fault and false suspicion has
 /// ended since.
 pub(super) fn is_readmitted(run: &Assessment<'_>, finding: &Finding) -> bool {
-    let is_suspicion = |it: &Finding| properties::is(it, &[&false_suspicion::KIND]);
     properties::is(finding, &[&membership_accuracy::KIND])
         && run.active_fault().is_none()
-        && !run.session.panel().active_findings().any(is_suspicion)
+        && !is_violated_now(run, &false_suspicion::KIND)
+}
+
+fn is_violated_now(run: &Assessment<'_>, property: &Kind) -> bool {
+    run.session.panel().active_findings().any(|finding| properties::is(finding, &[property]))
 }
 
 /// Returns the outage that stops all writes now, whichever faults led to it.
@@ -183,62 +242,87 @@ fn present_outage(run: &Assessment<'_>) -> Option<Outage> {
         return Some(Outage::Total);
     }
     let voting = cluster.voting.as_ref()?;
+    // If a write needs every voter, `outage` reports a crash as `Outage::Required` instead.
     (voting.is_lost() && voting.spare() > 0).then_some(Outage::QuorumLost)
 }
 
 /// Returns the immediate effect of a fault, if the run shows it.
 pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<Error<'a>> {
     let evidence = Evidence::of_activation(fault)?;
-    if fault.effect != FaultEffect::NodesDown && fault.exhausted.is_none() {
-        let nodes = fault.origins(run.session);
-        let kind = match (fault.effect, run.session.first_conflict(fault.fault.id)) {
-            (FaultEffect::ConflictingMessages, None) => ErrorKind::TwoCopies(nodes, evidence),
-            (effect, Some(conflict)) => ErrorKind::Direct(effect, nodes, Evidence::of(conflict)),
-            (effect, None) => ErrorKind::Direct(effect, nodes, evidence),
-        };
-        return Some(Error { kind, is_over: fault.stage == FaultStatus::Healed });
+    // `exhausted` is set once a memory leak has crashed its node.
+    let crashes_nodes = fault.effect == FaultEffect::NodesDown || fault.exhausted.is_some();
+    if crashes_nodes {
+        let crashed = run.cluster.crashed_among(&fault.targets);
+        let is_over = crashed.is_empty();
+        let nodes = if is_over { fault.targets.clone() } else { crashed };
+        return Some(Error { kind: ErrorKind::Outage(outage(run, fault, nodes)), is_over });
     }
-    let mut down = fault.targets.clone();
-    down.retain(|node| run.cluster.crashed.contains(node));
-    let is_over = down.is_empty();
-    let nodes = if is_over { fault.targets.clone() } else { down };
-    Some(Error { kind: ErrorKind::Outage(outage(run, fault, nodes)), is_over })
+
+    // For an equivocation, the evidence is the node's first contradiction, once there is one.
+    let nodes = fault.origins(run.session);
+    let kind = match (fault.effect, run.session.first_conflict(fault.fault.id)) {
+        (FaultEffect::ConflictingMessages, None) => ErrorKind::TwoCopies(nodes, evidence),
+        (effect, Some(conflict)) => ErrorKind::Direct(effect, nodes, Evidence::of(conflict)),
+        (effect, None) => ErrorKind::Direct(effect, nodes, evidence),
+    };
+    Some(Error { kind, is_over: fault.status == FaultStatus::Healed })
 }
 
 /// Classifies the loss of `nodes` through `fault`.
 fn outage(run: &Assessment<'_>, fault: &AssessedFault, nodes: Vec<Address>) -> Outage {
-    let cluster = &run.cluster;
     if let Some(flow) = &run.flow {
-        let mut services = flow.layout.parts.iter().filter(|part| !part.is_outside());
-        let lost = services.find(|part| part.copies().all(|who| nodes.contains(&who)));
-        return lost.map_or(Outage::ReducedRedundancy, |part| Outage::Service(part.name.clone()));
+        return service_outage(&flow.layout, &nodes);
     }
-    if let Some(coordinator) = cluster.coordinator.filter(|it| nodes.contains(it)) {
+    let cluster = &run.cluster;
+    if let Some(coordinator) = cluster.coordinator
+        && nodes.contains(&coordinator)
+    {
         return Outage::Coordinator(coordinator);
     }
-    // A rollout or a crash loop takes its targets down at different times, so their number does not
-    // show that a quorum was lost.
-    let is_simultaneous = matches!(
+
+    let Some(voting) = &cluster.voting else { return Outage::Nodes(nodes) };
+    let lost_voters = nodes.iter().filter(|node| voting.voters.contains(node)).count();
+    if lost_voters == 0 {
+        return Outage::Nodes(nodes);
+    }
+    if voting.spare() == 0 {
+        return Outage::Required(nodes);
+    }
+    if lost_voters > voting.spare() {
+        // A rollout or a crash loop takes its targets down at different times, so their number does
+        // not show that a quorum was lost.
+        return if crashes_all_at_once(fault) { Outage::QuorumLost } else { Outage::Nodes(nodes) };
+    }
+    if cluster.leadership == Leadership::Rotating && has_timed_out_round(fault) {
+        return Outage::FailedRounds;
+    }
+    Outage::ReducedRedundancy
+}
+
+/// Classifies the loss of the instances `nodes` in a service graph.
+fn service_outage(graph: &ServiceGraph, nodes: &[Address]) -> Outage {
+    let lost = graph.parts.iter().find(|service| {
+        // An outside service is a source of client traffic, which cannot have an outage.
+        !service.is_outside() && service.copies().all(|instance| nodes.contains(&instance))
+    });
+    match lost {
+        Some(service) => Outage::Service(service.name.clone()),
+        None => Outage::ReducedRedundancy,
+    }
+}
+
+fn crashes_all_at_once(fault: &AssessedFault) -> bool {
+    matches!(
         fault.fault.spec.inner(),
         FaultSpec::CrashStop { .. }
             | FaultSpec::CrashRecovery { .. }
             | FaultSpec::Correlated { effect: Effect::PowerLoss, .. }
-    );
-    let Some(voting) = &cluster.voting else { return Outage::Nodes(nodes) };
-    let lost = nodes.iter().filter(|node| voting.voters.contains(node)).count();
-    let is_timeout = |sign| matches!(sign, Some(Sign::RoundTimedOut | Sign::ViewTimedOut));
-    match lost {
-        0 => Outage::Nodes(nodes),
-        _ if voting.spare() == 0 => Outage::Required(nodes),
-        _ if lost > voting.spare() && is_simultaneous => Outage::QuorumLost,
-        _ if lost > voting.spare() => Outage::Nodes(nodes),
-        _ if cluster.leadership == Leadership::Rotating
-            && fault.notices.iter().any(|notice| is_timeout(notice.sign)) =>
-        {
-            Outage::FailedRounds
-        }
-        _ => Outage::ReducedRedundancy,
-    }
+    )
+}
+
+fn has_timed_out_round(fault: &AssessedFault) -> bool {
+    let mut signs = fault.notices.iter().map(|notice| notice.sign);
+    signs.any(|sign| matches!(sign, Some(Sign::RoundTimedOut | Sign::ViewTimedOut)))
 }
 
 /// Returns the loss of a whole disk, if it preceded `violation` or is the effect of `fault`.
@@ -256,14 +340,16 @@ fn lost_state<'a>(
     if !is_wiped || !run.session.facts().uses_disk {
         return None;
     }
-    let evidence = Evidence::of_activation(fault)?;
-    let is_lagging = |it: &Finding| properties::is(it, &[&lagging_replica::KIND]);
-    let is_lacking = run.session.panel().active_findings().any(is_lagging);
-    // Only some protocols have an oracle that shows when a replica has caught up.
-    let is_repaired = !is_lacking
-        && violation.is_none()
+
+    let kind = ErrorKind::LostState(fault.targets.clone(), Evidence::of_activation(fault)?);
+    Some(Error { kind, is_over: violation.is_none() && has_caught_up(run, fault) })
+}
+
+/// Returns whether a fault's targets have restarted and caught up. Only some protocols have an
+/// oracle that shows this, so it must have reported a lagging replica since the fault began.
+fn has_caught_up(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    let mut episodes = run.findings.since(fault.began());
+    !is_violated_now(run, &lagging_replica::KIND)
         && fault.targets.iter().all(|node| !run.cluster.crashed.contains(node))
-        && run.findings.since(fault.began()).any(|it| is_lagging(it.finding));
-    let kind = ErrorKind::LostState(fault.targets.clone(), evidence);
-    Some(Error { kind, is_over: is_repaired })
+        && episodes.any(|episode| properties::is(episode.finding, &[&lagging_replica::KIND]))
 }

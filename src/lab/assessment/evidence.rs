@@ -3,7 +3,8 @@
 use super::AssessedFault;
 use crate::sim::{EventId, Instant, Record};
 
-/// Its fields are private, so that nothing can be said without something that has happened.
+/// A reference to a trace record. The fields are private, so that code which needs an `Evidence`
+/// cannot state anything that the run does not show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Evidence {
     record: EventId,
@@ -15,11 +16,12 @@ impl Evidence {
         Evidence { record: record.id, at: record.at }
     }
 
-    /// Returns the first difference from the run without a fault. A fault can change a run only by
-    /// its immediate effect, so this shows that it has had that.
+    /// Returns the first record at which the run differs from the run without the fault. A fault
+    /// can change a run only by its immediate effect, so the record shows that this effect
+    /// occurred.
     pub(super) fn of_activation(fault: &AssessedFault) -> Option<Evidence> {
-        let (record, at) = fault.activated?;
-        Some(Evidence { record, at })
+        let activation = fault.activated?;
+        Some(Evidence { record: activation.record, at: activation.at })
     }
 
     pub const fn record(self) -> EventId {

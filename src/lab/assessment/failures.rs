@@ -1,4 +1,11 @@
 //! Failures: the ways in which a system's service deviates from its specification.
+//!
+//! [`list`] collects the failures of a period from three sources: the oracles' findings, the
+//! request counts and, for a service graph, the measured service levels.
+//!
+//! A *finding* is the report of an oracle (a property checker), and an *episode* is a finding with
+//! the time at which it ended. Some findings are about an *error*, an incorrect internal state that
+//! clients do not see. Those are left to `errors`.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -12,7 +19,6 @@ use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::errors::integrity;
 use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
 use crate::oracles::{Finding, Severity};
-use crate::sim::collections::Sort;
 use crate::sim::{Instant, Span};
 
 #[derive(Clone, Debug)]
@@ -27,11 +33,13 @@ pub(crate) struct Failure<'a> {
 pub(crate) enum FailureKind<'a> {
     /// A guarantee to clients was violated. This is the newest finding of its property.
     Violation(&'a Finding),
-    /// A Byzantine node has served values that no client wrote. No guarantee covers its own responses.
+    /// A Byzantine node has served values that no client wrote. No guarantee covers its own
+    /// responses.
     ForgedReads,
     /// Requests timed out, or were rejected or aborted.
     Failed,
-    /// A liveness property was violated, such as progress or the detection of a crash.
+    /// A liveness property was violated, such as progress or the detection of a crash. The finding
+    /// is owned if no oracle has raised it, and it was computed for the present moment.
     Stall(Cow<'a, Finding>),
     /// Requests took, or are taking, longer than the SLO allows.
     Slow,
@@ -70,6 +78,7 @@ impl<'a> Failure<'a> {
         }
     }
 
+    /// Returns a sort key that puts ongoing failures first, and then the most serious.
     pub(super) fn order(&self) -> impl Ord + use<> {
         let kind = match self.kind {
             FailureKind::Violation(_) => 0,
@@ -79,24 +88,28 @@ impl<'a> Failure<'a> {
             FailureKind::Slow => 4,
             FailureKind::Degraded(_) | FailureKind::MissedSlo(_) => 5,
         };
-        (self.is_over, kind, self.finding().map(|it| (properties::rank(it), Reverse(it.at))))
+        let finding =
+            self.finding().map(|finding| (properties::rank(finding), Reverse(finding.at)));
+        (self.is_over, kind, finding)
+    }
+
+    pub(super) const fn is_stall(&self) -> bool {
+        matches!(self.kind, FailureKind::Stall(_))
     }
 }
 
+/// Lists the failures of a period. Those that are going on come first, and then the most serious.
 pub(super) fn list<'a>(
     run: &Assessment<'a>,
     scope: Scope<'_>,
     requests: &Requests,
 ) -> Vec<Failure<'a>> {
-    let mut failures = found(run, scope);
-    let levels = run.levels.as_ref();
-    let is_over = match levels {
-        Some(levels) => !levels.is_degraded() && !fails_now(run, levels, requests),
-        None => !requests.is_failing && requests.overdue == 0,
-    };
-    if requests.counts.wrong_reads > 0 && !is_misreading_reported(run) {
-        let is_over = run.active_fault().is_none();
-        failures.push(Failure { kind: FailureKind::ForgedReads, is_over });
+    let mut failures = found_by_oracles(run, scope);
+
+    let is_over = has_service_recovered(run, requests);
+    if requests.counts.wrong_reads > 0 && !are_wrong_reads_reported(run) {
+        let is_healed = run.active_fault().is_none();
+        failures.push(Failure { kind: FailureKind::ForgedReads, is_over: is_healed });
     }
     if requests.counts.failed() > 0 {
         failures.push(Failure { kind: FailureKind::Failed, is_over });
@@ -104,92 +117,147 @@ pub(super) fn list<'a>(
     if requests.counts.slow > 0 || requests.overdue > 0 {
         failures.push(Failure { kind: FailureKind::Slow, is_over });
     }
-    if let Some(levels) = levels {
-        let on_time = run.session.scenario().bounds.on_time;
-        let is_first = failures.iter().all(|it| matches!(it.kind, FailureKind::Stall(_)));
-        match degradation(levels, on_time).filter(|_| is_first) {
+
+    // The service levels are consulted only if nothing above says how requests suffered.
+    if let Some(levels) = &run.levels
+        && failures.iter().all(Failure::is_stall)
+    {
+        match degradation(levels, run.session.scenario().bounds.on_time) {
             Some(class) => failures.push(Failure { kind: FailureKind::Degraded(class), is_over }),
-            None if is_first => failures.extend(missed_slo(levels)),
-            None => {}
+            None => failures.extend(missed_slo(levels)),
         }
     }
-    failures.order_by_key(Failure::order);
-    let mut seen = Vec::new();
-    failures.retain(|failure| {
-        let Some(finding) = failure.finding() else { return true };
-        let name = display_names::for_property(finding.property).violation;
-        let is_new = !seen.contains(&name);
-        seen.push(name);
-        is_new
-    });
-    failures
+
+    failures.sort_by_key(Failure::order);
+    without_repeats(failures)
+}
+
+fn has_service_recovered(run: &Assessment<'_>, requests: &Requests) -> bool {
+    match &run.levels {
+        Some(levels) => !levels.is_degraded() && !fails_now(run, levels, requests),
+        None => !requests.is_failing && requests.overdue == 0,
+    }
+}
+
+/// Keeps only the first of the failures whose violations have the same display name.
+fn without_repeats(failures: Vec<Failure<'_>>) -> Vec<Failure<'_>> {
+    let mut names = Vec::new();
+    let mut distinct = Vec::new();
+    for failure in failures {
+        if let Some(finding) = failure.finding() {
+            let name = display_names::for_property(finding.property).violation;
+            if names.contains(&name) {
+                continue;
+            }
+            names.push(name);
+        }
+        distinct.push(failure);
+    }
+    distinct
 }
 
 /// Returns whether an oracle has found a violation to which wrong reads belong.
-fn is_misreading_reported(run: &Assessment<'_>) -> bool {
+fn are_wrong_reads_reported(run: &Assessment<'_>) -> bool {
     run.all_findings().any(|finding| {
         properties::is_bad_read(finding) || properties::is(finding, &[&integrity::KIND])
     })
 }
 
-/// Lists the failures that oracles found.
-fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
+fn found_by_oracles<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
     let violations_since = run.violations_since(scope);
     let log = run.session.requests();
-    let last_bad_read = log.last(run.session.next_record(), Counts::wrong);
-    let last_bad_read = last_bad_read.map(|read| read.at);
-    let failure = |Episode { finding, ended }: Episode<'a>| match finding.grade {
-        Severity::Deviation => None,
-        // A corrupt value is an error until a client reads one.
-        Severity::Breach
-            if last_bad_read.is_none() || !properties::is(finding, &[&integrity::KIND]) =>
-        {
-            None
+    let last_bad_read = log.last(run.session.next_record(), Counts::wrong).map(|read| read.at);
+
+    let mut failures = Vec::new();
+    for episode in run.findings.since(scope.since) {
+        failures.extend(failure_of(run, episode, violations_since, last_bad_read));
+    }
+    // A silent stall arises only because time passes, so no oracle has raised a finding for it.
+    for stall in run.session.panel().silent_stalls(run.now) {
+        if !run.is_error(&stall) {
+            failures.push(Failure { kind: FailureKind::Stall(Cow::Owned(stall)), is_over: false });
         }
-        Severity::Stall if run.is_error(finding) => None,
-        Severity::Stall => Some((FailureKind::Stall(Cow::Borrowed(finding)), ended.is_some())),
-        // The service levels measure a slowdown more precisely than this oracle does.
-        _ if properties::is(finding, &[&SLOWDOWN_KIND]) && ended.is_some() => None,
-        _ if properties::is_rate(finding) || properties::is_permanent(finding) => {
-            Some((FailureKind::Violation(finding), ended.is_some()))
-        }
-        // The oracle reports only the first incorrect read of each key, so ask the request log.
-        Severity::Failure | Severity::Breach => {
-            let last: Instant = finding.at.max(last_bad_read.unwrap_or_default());
-            let is_healed = !run.faults.is_empty() && run.active_fault().is_none();
-            let is_over = is_healed && run.ago(last) > QUIET;
-            (last >= violations_since).then_some((FailureKind::Violation(finding), is_over))
-        }
-    };
-    let failures = run.findings.since(scope.since).filter_map(failure);
-    let silent = run.session.panel().silent_stalls(run.now).filter(|it| !run.is_error(it));
-    let silent = silent.map(|finding| (FailureKind::Stall(Cow::Owned(finding)), false));
-    failures.chain(silent).map(|(kind, is_over)| Failure { kind, is_over }).collect()
+    }
+    failures
 }
 
-/// Returns whether requests to a service graph have failed lately. If some failed even before the
-/// fault, that is no sign of the fault's effect.
+/// Returns the failure that an episode reports, unless it is only an error or no longer current. An
+/// incorrect read is current if the last one, at `last_bad_read`, is not before `violations_since`.
+fn failure_of<'a>(
+    run: &Assessment<'_>,
+    episode: Episode<'a>,
+    violations_since: Instant,
+    last_bad_read: Option<Instant>,
+) -> Option<Failure<'a>> {
+    let finding = episode.finding;
+    let has_ended = episode.ended.is_some();
+    let is_failure = match finding.grade {
+        Severity::Deviation => false,
+        // A corrupt value is an error until a client reads one.
+        Severity::Breach => last_bad_read.is_some() && properties::is(finding, &[&integrity::KIND]),
+        Severity::Stall => !run.is_error(finding),
+        Severity::Failure => true,
+    };
+    if !is_failure {
+        return None;
+    }
+    if finding.grade == Severity::Stall {
+        let kind = FailureKind::Stall(Cow::Borrowed(finding));
+        return Some(Failure { kind, is_over: has_ended });
+    }
+
+    // The service levels measure a slowdown more precisely than this oracle does.
+    if has_ended && properties::is(finding, &[&SLOWDOWN_KIND]) {
+        return None;
+    }
+    let kind = FailureKind::Violation(finding);
+    // A rate is over when its oracle says so, and permanent damage does not fade with time.
+    if properties::is_rate(finding) || properties::is_permanent(finding) {
+        return Some(Failure { kind, is_over: has_ended });
+    }
+
+    // What remains is a single event, such as a stale read. The oracle reports only the first
+    // incorrect read of each key, so take the time of the last from the request log.
+    let last_seen = finding.at.max(last_bad_read.unwrap_or_default());
+    if last_seen < violations_since {
+        return None;
+    }
+    Some(Failure { kind, is_over: run.are_all_faults_healed() && run.ago(last_seen) > QUIET })
+}
+
+/// Returns whether requests to a service graph have been slow or failed lately. Without a fault,
+/// any such request in the period counts. With a fault, none counts if requests failed even before
+/// it, because a failure is then no sign of the fault's effect.
 pub(super) fn fails_now(run: &Assessment<'_>, levels: &Levels, requests: &Requests) -> bool {
-    let is_unusual = levels.measured.overall().before.failed() == 0;
-    let is_recent = |at| run.faults.is_empty() || is_unusual && run.ago(at) <= QUIET;
-    requests.last_bad.is_some_and(|last| is_recent(last.at))
+    let Some(last_bad) = requests.last_bad else { return false };
+    if run.faults.is_empty() {
+        return true;
+    }
+    let failed_before_fault = levels.measured.overall().before.failed();
+    failed_before_fault == 0 && run.ago(last_bad.at) <= QUIET
 }
 
 /// Detects a failure that shows only in a service graph's service levels. Slower responses count
 /// only if their p99 latency exceeds `on_time`.
 fn degradation(levels: &Levels, on_time: Span) -> Option<FailureClass> {
-    let all = levels.measured.overall();
+    let overall = levels.measured.overall();
     // With several faults, degradation that has ended may belong to an older one.
-    let was_degraded = levels.measured.faults.len() == 1 && all.recovery > Recovery::Unaffected;
-    degradation_class(&[all.during, all.after], on_time)
-        .filter(|_| levels.is_degraded() || was_degraded)
+    let was_degraded = levels.measured.faults.len() == 1 && overall.recovery > Recovery::Unaffected;
+    if !levels.is_degraded() && !was_degraded {
+        return None;
+    }
+    degradation_class(&[overall.during, overall.after], on_time)
 }
 
-/// Returns how the requests of some periods suffered, if they did. The first period decides.
+/// Returns how the requests of some periods suffered, if they did. The first period decides the
+/// class.
 pub(super) fn degradation_class(periods: &[Stats], on_time: Span) -> Option<FailureClass> {
-    let is_harmed = periods.iter().any(|it| it.overdue + it.partial > 0 || it.p99 > Some(on_time));
-    let is_partial = periods[0].partial > 0 && periods[0].overdue == 0;
-    is_harmed.then_some(if is_partial { FailureClass::Value } else { FailureClass::Timing })
+    let is_harmed = |stats: &Stats| stats.overdue + stats.partial > 0 || stats.p99 > Some(on_time);
+    if !periods.iter().any(is_harmed) {
+        return None;
+    }
+    let is_only_partial = periods[0].partial > 0 && periods[0].overdue == 0;
+    Some(if is_only_partial { FailureClass::Value } else { FailureClass::Timing })
 }
 
 fn missed_slo<'a>(levels: &Levels) -> Option<Failure<'a>> {

@@ -1,18 +1,22 @@
-//! Each injected fault: its stage, its targets and who noticed it.
+//! Each injected fault: its status, its targets, and which nodes or monitors noticed it.
+//!
+//! A fault goes through up to four steps. It is *injected*, and then *applied*, either at once or
+//! when its trigger fires. It stays *latent* until it first changes the run, which *activates* it.
+//! Finally it is *healed*.
 
 use super::{FaultEffect, Noticed, Sign};
 use crate::faults::classes::byzantine::BYZANTINE;
 use crate::faults::classes::gray::GRAY;
 use crate::faults::{Effect, FaultSpec};
+use crate::lab::session::fault_log::{Failover, FaultHistory, TracePoint};
 use crate::lab::{Fault, FaultStatus, Session};
-use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant, ProcessState};
 
 /// An injected fault and its history so far.
 #[derive(Clone, Debug)]
 pub(crate) struct AssessedFault {
     pub fault: Fault,
-    pub stage: FaultStatus,
+    pub status: FaultStatus,
     pub effect: FaultEffect,
     /// The nodes that the fault has reached. Empty for a fault that targets the clients.
     pub targets: Vec<Address>,
@@ -23,76 +27,77 @@ pub(crate) struct AssessedFault {
     /// Whether it is still waiting for that trigger.
     pub is_armed: bool,
     /// The record at which the run began to differ from that without the fault, and its time.
-    pub activated: Option<(EventId, Instant)>,
+    pub activated: Option<TracePoint>,
     pub healed: Option<Instant>,
-    /// When a leak has crashed its node.
+    /// For a memory leak, the time at which it crashed its node.
     pub exhausted: Option<Instant>,
-    /// The first notice of each kind, oldest first. None is by a faulty node.
+    /// The first time that the fault was noticed in each way, oldest first. Faulty nodes are not
+    /// counted as observers.
     pub notices: Vec<Noticed>,
-    /// The first time since the injection that another node replaced the leader, and that node.
-    pub failover: Option<(Instant, Address)>,
+    /// The first time since the injection that another node replaced the leader.
+    pub failover: Option<Failover>,
     /// Whether that failover replaced one of the fault's nodes.
     pub has_hit_leader: bool,
-}
-
-fn crash_of_leak(
-    session: &Session,
-    fault: &Fault,
-    targets: &[Address],
-    onset: Instant,
-) -> Option<Instant> {
-    let FaultSpec::Leak { latent, gray, .. } = *fault.spec.inner() else { return None };
-    let (crash, ..) = session.process_changes().find(|(at, node, state)| {
-        *state == ProcessState::Down && targets.contains(node) && *at >= onset + latent + gray
-    })?;
-    Some(crash)
 }
 
 impl AssessedFault {
     /// Lists the faults injected so far, oldest first.
     pub(super) fn all(session: &Session) -> Vec<AssessedFault> {
-        let assess = |(fault, stage): (Fault, FaultStatus)| {
-            let history = session.fault_history(fault.id);
-            let targets: Vec<Address> = history.targets.iter().map(|(_, node)| *node).collect();
-            let onset = history.applied.map_or(fault.at, |(_, at)| at);
-            let healed = history.healed.map(|(_, at)| at);
-            let exhausted = crash_of_leak(session, &fault, &targets, onset)
-                .filter(|crash| healed.is_none_or(|healed| *crash <= healed));
-            // A leak slows nothing down in a node that gets no request, but it still ends in a crash.
-            let has_only_crashed =
-                history.activated.is_some_and(|(_, began)| Some(began) == exhausted);
-            AssessedFault {
-                effect: if has_only_crashed {
-                    FaultEffect::NodesDown
-                } else {
-                    FaultEffect::from_fault(&fault.spec)
-                },
-                has_hit_leader: history
-                    .targets
-                    .iter()
-                    .any(|(_, node)| Some(*node) == history.replaced),
-                targets,
-                injected: history.injected,
-                onset,
-                is_armed: history.applied.is_none()
-                    && stage != FaultStatus::Healed
-                    && matches!(fault.spec, FaultSpec::After { .. }),
-                activated: history.activated,
-                healed,
-                exhausted,
-                notices: history.notices,
-                failover: history.failover.map(|(_, at, leader)| (at, leader)),
-                fault,
-                stage,
-            }
-        };
-        let mut faults: Vec<AssessedFault> = session.faults().into_iter().map(assess).collect();
-        faults.order_by_key(|fault| fault.injected);
+        let mut faults = Vec::new();
+        for (fault, status) in session.faults() {
+            faults.push(AssessedFault::new(session, fault, status));
+        }
+        faults.sort_by_key(|fault| fault.injected);
         faults
     }
 
-    /// Returns the fault's nodes or, for a link that starts at a client or a monitor, that end.
-    /// Empty for extra load, which comes from all clients.
+    fn new(session: &Session, fault: Fault, status: FaultStatus) -> AssessedFault {
+        let FaultHistory {
+            injected,
+            targets,
+            applied,
+            activated,
+            healed,
+            failover,
+            replaced,
+            notices,
+        } = session.fault_history(fault.id);
+        let targets: Vec<Address> = targets.iter().map(|(_, node)| *node).collect();
+        let onset = applied.map_or(fault.at, |applied| applied.at);
+        let healed = healed.map(|healed| healed.at);
+        let has_trigger = matches!(fault.spec, FaultSpec::After { .. });
+        // A crash after the leak was healed is not due to the leak.
+        let exhausted = crash_of_leak(session, &fault, &targets, onset)
+            .filter(|crash| healed.is_none_or(|healed| *crash <= healed));
+
+        // A leak slows nothing down in a node that gets no request, but it still ends in a crash.
+        let has_only_crashed = activated.is_some_and(|activation| Some(activation.at) == exhausted);
+        let effect = if has_only_crashed {
+            FaultEffect::NodesDown
+        } else {
+            FaultEffect::from_fault(&fault.spec)
+        };
+
+        AssessedFault {
+            fault,
+            status,
+            effect,
+            has_hit_leader: replaced.is_some_and(|leader| targets.contains(&leader)),
+            targets,
+            injected,
+            onset,
+            is_armed: has_trigger && applied.is_none() && status != FaultStatus::Healed,
+            activated,
+            healed,
+            exhausted,
+            notices,
+            failover,
+        }
+    }
+
+    /// Returns where the fault's effect arises: at its target nodes or, if it targets a link from a
+    /// client or a monitor, at that client or monitor. Empty for extra load, which comes from all
+    /// clients.
     pub(crate) fn origins(&self, session: &Session) -> Vec<Address> {
         if !self.targets.is_empty() || self.effect == FaultEffect::ExtraLoad {
             return self.targets.clone();
@@ -115,8 +120,16 @@ impl AssessedFault {
         )
     }
 
-    /// Returns the most telling notice by a node: signed evidence, or else the first.
+    /// Returns whether the fault is unhealed, and of a kind that does harm for as long as it lasts.
+    pub(super) fn is_still_harming(&self) -> bool {
+        self.status != FaultStatus::Healed && self.effect.keeps_harming()
+    }
+
+    /// Returns the most convincing observation by a node: signed evidence, or else the first that
+    /// no other fault could explain, or else the first.
     pub(crate) fn noticed_by_node(&self) -> Option<&Noticed> {
+        // A node's notice has a `sign`, which is what the node observed. A monitor's alert has
+        // none.
         let by_nodes = || self.notices.iter().filter(|notice| notice.sign.is_some());
         let evidence = by_nodes().find(|notice| notice.sign == Some(Sign::HoldsEvidence));
         evidence.or_else(|| by_nodes().min_by_key(|notice| notice.is_ambiguous))
@@ -126,15 +139,38 @@ impl AssessedFault {
         self.notices.iter().find(|notice| notice.sign.is_none())
     }
 
+    /// Returns when the fault first had an effect, or `None` while it is latent.
+    pub(super) fn activation_time(&self) -> Option<Instant> {
+        self.activated.map(|activation| activation.at)
+    }
+
     /// Returns when the fault first had an effect or, while it is latent, when it was injected.
     pub(crate) fn began(&self) -> Instant {
-        self.activated.map_or(self.fault.at, |(_, at)| at)
+        self.activation_time().unwrap_or(self.fault.at)
     }
 
     /// Returns the time of the latest repair: healing or a failover.
     pub(super) fn repaired(&self) -> Option<Instant> {
         // The end of a latent fault repairs nothing.
         self.activated?;
-        self.healed.max(self.failover.map(|(at, _)| at))
+        self.healed.max(self.failover.map(|failover| failover.at))
     }
+}
+
+/// If the fault is a leak, returns when it crashed one of its `targets`. A leak is first latent,
+/// then a gray failure, and then ends in a crash.
+fn crash_of_leak(
+    session: &Session,
+    fault: &Fault,
+    targets: &[Address],
+    onset: Instant,
+) -> Option<Instant> {
+    let FaultSpec::Leak { latent, gray, .. } = *fault.spec.inner() else { return None };
+    // `latent` and `gray` are the lengths of the first two phases.
+    let crash = session.process_changes().find(|change| {
+        change.state == ProcessState::Down
+            && targets.contains(&change.node)
+            && change.at >= onset + latent + gray
+    })?;
+    Some(crash.at)
 }

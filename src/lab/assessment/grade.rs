@@ -1,9 +1,15 @@
-//! The worst that has happened in the whole run so far.
+//! Grades a run by the worst that has happened in it so far.
+//!
+//! The grade is the worst of four: those of the oracles' verdicts, of the request counts, of a
+//! service graph's service levels, and of the problems that no request shows.
+//!
+//! An *oracle* checks one property, and its *verdict* has the first *finding*, or violation, if
+//! there was one. A finding's own `grade` field is its [`Severity`], which is not a [`Grade`].
+//! Grades are ordered worst first, so `min` picks the worse of two.
 
 use super::{Assessment, properties};
 use crate::lab::scenario::Expectation;
 use crate::lab::service_levels::{GroupServiceLevel, QueueLevel, Recovery, Status};
-
 use crate::oracles::errors::gray_failure;
 use crate::oracles::failures::{available, windowed_slos};
 use crate::oracles::{Finding, Severity};
@@ -28,8 +34,9 @@ pub(crate) enum Grade {
 pub(crate) enum Unobserved {
     /// The run has had no leader since then, and no client has tried it.
     NoLeader(Instant),
+    /// The same for a lost quorum.
     NoQuorum(Instant),
-    /// A liveness property was not met from the one time to the other, but is met in the end.
+    /// A liveness property was not met between the two times, but is met in the end.
     PastStall(&'static str, Instant, Instant),
     RepeatedWrites(u64),
     RepeatedMessages(u64),
@@ -39,7 +46,9 @@ impl Grade {
     /// Returns the grade that a finding gives to its run.
     fn of(run: &Assessment<'_>, finding: &Finding) -> Grade {
         match finding.grade {
+            // A deviation is a tolerated error, such as a lagging replica.
             Severity::Deviation => Grade::Ok,
+            // A liveness violation that clients cannot see, such as replicas that stay different.
             Severity::Stall if run.is_error(finding) => Grade::Degraded,
             Severity::Stall => Grade::Stalled,
             _ if finding.is_safety() => Grade::Unsafe,
@@ -55,38 +64,121 @@ impl Assessment<'_> {
     /// Grades the whole run. For a service graph, this measures every request, so it is too slow to
     /// call for each frame.
     pub(crate) fn grade(&self) -> Grade {
-        let verdicts = self.session.panel().verdicts(self.now);
-        let findings = verdicts.iter().filter_map(|verdict| verdict.first.as_ref());
+        let mut worst = self.grade_of_requests();
+        for verdict in &self.session.panel().verdicts(self.now) {
+            if let Some(finding) = &verdict.first {
+                worst = worst.min(Grade::of(self, finding));
+            }
+        }
+        for problem in self.unobserved() {
+            worst = worst.min(self.grade_of_unobserved(problem));
+        }
+        worst.min(self.grade_of_services())
+    }
+
+    fn grade_of_requests(&self) -> Grade {
         let counts = self.counts_since(Instant::ZERO);
-        let misses_slo = self.session.objectives().iter().any(|it| it.status == Status::Missed);
-        let is_degraded = counts.failed() + counts.slow + counts.wrong_reads > 0 || misses_slo;
-        let of_requests = if is_degraded { Grade::Degraded } else { Grade::Ok };
+        let has_bad_requests = counts.failed() + counts.slow + counts.wrong_reads > 0;
+        let misses_slo =
+            self.session.objectives().iter().any(|objective| objective.status == Status::Missed);
+        if has_bad_requests || misses_slo { Grade::Degraded } else { Grade::Ok }
+    }
+
+    fn grade_of_unobserved(&self, problem: Unobserved) -> Grade {
         let bound = self.session.scenario().bounds.progress_within;
-        let unobserved = self.unobserved().into_iter().map(|it| match it {
+        match problem {
+            // An outage that has outlasted the deadline for progress is a stall, even without
+            // clients.
             Unobserved::NoLeader(since) | Unobserved::NoQuorum(since)
                 if self.ago(since) >= bound =>
             {
                 Grade::Stalled
             }
             _ => Grade::Degraded,
-        });
-        findings
-            .map(|finding| Grade::of(self, finding))
-            .chain(self.grade_of_services())
-            .chain(unobserved)
-            .fold(of_requests, Grade::min)
+        }
     }
 
+    fn grade_of_services(&self) -> Grade {
+        let Some(recorder) = self.session.service_levels() else { return Grade::Ok };
+        let measured = recorder.levels(self.now);
+
+        // An outage may have too few requests for the success rate to be judged. If that rate was
+        // judged and held, only a few requests failed, and the grade must not contradict it.
+        if measured.levels.iter().any(has_mostly_failed) && !self.has_success_rate_held() {
+            return Grade::Unavailable;
+        }
+
+        let overall = measured.overall();
+        // Every `Recovery` above `Unaffected` means that a fault degraded some requests.
+        let is_degraded = overall.recovery > Recovery::Unaffected
+            || measured.queues.iter().any(QueueLevel::is_harmed)
+            || overall.whole_run.failed() + overall.whole_run.partial > 0
+            || (self.has_had_gray_failure() && self.has_had_late_response());
+        if is_degraded { Grade::Degraded } else { Grade::Ok }
+    }
+
+    fn has_success_rate_held(&self) -> bool {
+        let held = Expectation::Held(windowed_slos::SERVED.property.to_owned());
+        held.judge(self.session.panel(), self.now).is_met()
+    }
+
+    fn has_had_gray_failure(&self) -> bool {
+        self.findings.episodes.iter().any(|episode| {
+            properties::is(episode.finding, &[&gray_failure::KIND])
+                && !episode.is_plain_outage(self.session)
+        })
+    }
+
+    fn has_had_late_response(&self) -> bool {
+        let on_time = self.session.scenario().bounds.on_time;
+        let mut requests = self.session.requests().newest(self.session.next_record());
+        requests.any(|request| request.latency > on_time)
+    }
+
+    /// Lists the problems of the whole run that violate no guarantee, and that no request shows.
     pub(crate) fn unobserved(&self) -> Vec<Unobserved> {
-        let repeats = self.all_findings().filter(|it| it.is_repeated_work()).count() as u64;
-        let repeats = (repeats > 0).then_some(match self.flow {
-            Some(_) => Unobserved::RepeatedMessages(repeats),
-            None => Unobserved::RepeatedWrites(repeats),
-        });
-        self.final_outage().into_iter().chain(self.past_stall()).chain(repeats).collect()
+        let problems = [self.final_outage(), self.past_stall(), self.repeated_work()];
+        problems.into_iter().flatten().collect()
     }
 
-    /// Returns a stall that is in the lanes, but of which the final verdicts know nothing.
+    /// Returns the outage with which the run ends, if no request has met it.
+    fn final_outage(&self) -> Option<Unobserved> {
+        let is_leaderless =
+            self.cluster.has_stable_leader(self.session) && self.cluster.leaders.is_empty();
+        let since =
+            if is_leaderless { self.leaderless_since()? } else { self.quorum_lost_since()? };
+
+        let on_time = self.session.scenario().bounds.on_time;
+        // A request has met the outage if it is still open, or if it finished at least `on_time`
+        // after the outage began.
+        let has_met_request =
+            self.current.requests.open > 0 || self.counts_since(since + on_time).total() > 0;
+        if has_met_request {
+            return None;
+        }
+        Some(if is_leaderless { Unobserved::NoLeader(since) } else { Unobserved::NoQuorum(since) })
+    }
+
+    fn leaderless_since(&self) -> Option<Instant> {
+        if let Some((start, _)) = self.leaderless_period() {
+            return Some(start);
+        }
+        // No leader was ever lost, so none was elected. A first election takes a moment, so count
+        // this as an outage only after the deadline for progress.
+        let has_had_time =
+            self.ago(Instant::ZERO) >= self.session.scenario().bounds.progress_within;
+        has_had_time.then_some(Instant::ZERO)
+    }
+
+    fn quorum_lost_since(&self) -> Option<Instant> {
+        let voting = self.cluster.voting.as_ref()?;
+        if !voting.is_lost() || voting.spare() == 0 {
+            return None;
+        }
+        Some(self.periods_without_quorum(voting).last()?.start)
+    }
+
+    /// Returns a stall that occurred during the run, but that the final verdicts do not report.
     fn past_stall(&self) -> Option<Unobserved> {
         let verdicts = self.session.panel().verdicts(self.now);
         let is_reported = |property| {
@@ -99,49 +191,21 @@ impl Assessment<'_> {
         Some(Unobserved::PastStall(stall.finding.property, stall.finding.at, stall.last))
     }
 
-    /// Returns the outage with which the run ends, if no request has met it.
-    fn final_outage(&self) -> Option<Unobserved> {
-        let (cluster, slo) = (&self.cluster, self.session.scenario().bounds.on_time);
-        let (since, outage): (_, fn(_) -> _) = if cluster.has_stable_leader(self.session)
-            && cluster.leaders.is_empty()
-        {
-            // A first election takes a moment.
-            let has_had_time = self.now.0 >= self.session.scenario().bounds.progress_within.0;
-            (
-                self.leaderless_period().map(|it| it.0).or(has_had_time.then_some(Instant::ZERO))?,
-                Unobserved::NoLeader,
-            )
-        } else {
-            let voting = cluster.voting.as_ref().filter(|it| it.is_lost() && it.spare() > 0)?;
-            (
-                self.while_stopped(&voting.voters, voting.spare() + 1).last()?.start,
-                Unobserved::NoQuorum,
-            )
-        };
-        let is_tried = self.current.requests.open > 0 || self.counts_since(since + slo).total() > 0;
-        (!is_tried).then(|| outage(since))
-    }
-
-    fn grade_of_services(&self) -> Option<Grade> {
-        let (session, scenario) = (self.session, self.session.scenario());
-        let levels = session.service_levels()?.levels(self.now);
-        let is_down = |it: &GroupServiceLevel| it.during.failed() > it.during.succeeded.max(1);
-        // An outage may have too few requests for the success rate to be judged. If that rate was
-        // judged and held, only a few requests failed, and the grade must not contradict it.
-        let served = Expectation::Held(windowed_slos::SERVED.property.to_owned());
-        if levels.levels.iter().any(is_down) && !served.judge(session.panel(), self.now).is_met() {
-            return Some(Grade::Unavailable);
+    fn repeated_work(&self) -> Option<Unobserved> {
+        let repeats =
+            self.all_findings().filter(|finding| finding.is_repeated_work()).count() as u64;
+        if repeats == 0 {
+            return None;
         }
-        let is_gray = self.findings.episodes.iter().any(|episode| {
-            properties::is(episode.finding, &[&gray_failure::KIND])
-                && !episode.is_plain_outage(session)
-        });
-        let mut requests = session.requests().newest(session.next_record());
-        let all = levels.overall();
-        let is_degraded = all.recovery > Recovery::Unaffected
-            || levels.queues.iter().any(QueueLevel::is_harmed)
-            || all.whole_run.failed() + all.whole_run.partial > 0
-            || is_gray && requests.any(|request| request.latency > scenario.bounds.on_time);
-        is_degraded.then_some(Grade::Degraded)
+        // Only a service graph has a `flow`. What it repeats is the processing of messages.
+        Some(match self.flow {
+            Some(_) => Unobserved::RepeatedMessages(repeats),
+            None => Unobserved::RepeatedWrites(repeats),
+        })
     }
+}
+
+/// Returns whether most of a group's requests failed during the faults, and more than one did.
+fn has_mostly_failed(group: &GroupServiceLevel) -> bool {
+    group.during.failed() > group.during.succeeded.max(1)
 }

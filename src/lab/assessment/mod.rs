@@ -1,7 +1,19 @@
 //! The assessment of a run at one moment: its overall state, each fault with the errors and
-//! failures that followed, who noticed, and the request counts.
+//! failures that followed, which nodes noticed, and the request counts.
 //!
-//! Every screen and report draws this, and derives no verdict of its own.
+//! A *fault* is what was injected, such as a crash. It is *latent* until it changes the run. An
+//! *error* is an incorrect internal state, such as a lagging replica. A *failure* is incorrect
+//! service, such as a stale read. A *finding* is an oracle's report that a property is violated,
+//! and can be about an error or a failure. Its `grade` is one of four severities: a tolerated error
+//! (`Deviation`), a violated invariant (`Breach`), a lack of progress (`Stall`) or a `Failure`.
+//!
+//! Three methods pick one of several faults:
+//!
+//! - [`Assessment::fault`] is the one that the assessment is about. It may be healed.
+//! - [`Assessment::active_fault`] is one that is not healed yet.
+//! - [`Assessment::suspect`] is the one to show beside the current error and failure.
+//!
+//! Every screen and report draws the assessment, and derives no verdict of its own.
 //!
 //! Non-goals: English, and causes. An error or failure is listed under the faults during which it
 //! occurred. Only a rerun shows that a fault caused it (see `causes`).
@@ -9,8 +21,10 @@
 mod abort;
 mod cluster;
 mod effect;
+mod error_lanes;
 mod errors;
 mod evidence;
+mod failure_lanes;
 mod failures;
 mod faults;
 mod findings;
@@ -34,7 +48,7 @@ use findings::Findings;
 #[cfg(any(test, feature = "terminal"))]
 pub(crate) use grade::{Grade, Unobserved};
 pub(crate) use lanes::{Bar, Lane};
-pub(crate) use occasion::Occasion;
+pub(crate) use occasion::FaultChange;
 pub(crate) use requests::{Requests, WAITING_MIN};
 pub(crate) use service_levels::Levels;
 pub(crate) use state::{State, Symptom, TOLERATED_AFTER};
@@ -43,7 +57,7 @@ pub(crate) use crate::lab::session::fault_log::Noticed;
 use crate::lab::session::request_log::Counts;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{FaultStatus, Session};
-use crate::oracles::errors::gray_failure;
+use crate::oracles::errors::{gray_failure, stale_leader};
 use crate::oracles::progress::convergence;
 use crate::oracles::{Finding, Severity, Subject};
 pub(crate) use crate::protocols::facts::{Leadership, Sign};
@@ -60,9 +74,9 @@ pub(crate) struct Assessment<'a> {
     pub state: State<'a>,
     /// The faults injected so far, oldest first.
     pub faults: Vec<AssessedFault>,
-    /// The latest injection or repair, if the run is one that gets verdicts.
-    pub occasion: Option<Occasion>,
-    /// What has happened since [`Assessment::fault`] was injected, or lately if there is none.
+    /// The latest injection or repair. [`FaultChange::latest`] says which runs have none.
+    pub latest_change: Option<FaultChange>,
+    /// The period since [`Assessment::fault`] was injected, or else the last `RECENT_WINDOW`.
     pub current: Period<'a>,
     pub cluster: Cluster,
     /// The service levels, if the scenario is a service graph.
@@ -101,13 +115,15 @@ impl<'a> Assessment<'a> {
             now: session.clock(),
             state: State::Healthy,
             faults: AssessedFault::all(session),
-            occasion: Occasion::latest(session),
+            latest_change: FaultChange::latest(session),
             current: Period::default(),
             cluster: Cluster::of(session, scene),
             levels: Levels::of(session),
             flow: Flow::of(session),
             findings: Findings::of(session),
         };
+        // `current` and `state` are placeholders so far, because they are computed from the other
+        // fields. The state depends on the current period, so it comes last.
         let recent = Instant(run.now.0.saturating_sub(RECENT_WINDOW.0));
         let since = run.fault().map_or(recent, |fault| fault.fault.at);
         run.current = run.period(Scope { fault: run.fault(), since });
@@ -122,11 +138,11 @@ impl<'a> Assessment<'a> {
         Period { requests, errors, failures }
     }
 
-    /// Returns the fault that is being assessed: that of the occasion. Without one, it is the
-    /// newest unhealed fault, or else the newest.
+    /// Returns the fault that is being assessed: the one that was last injected or repaired. If the
+    /// run has no [`FaultChange`], it is the newest unhealed fault, or else the newest.
     pub(crate) fn fault(&self) -> Option<&AssessedFault> {
-        if let Some(occasion) = &self.occasion {
-            return self.faults.iter().find(|fault| fault.fault.id == occasion.fault.id);
+        if let Some(change) = &self.latest_change {
+            return self.faults.iter().find(|fault| fault.fault.id == change.fault.id);
         }
         self.active_fault().or(self.faults.last())
     }
@@ -139,15 +155,15 @@ impl<'a> Assessment<'a> {
 
     /// Returns the newest fault besides the assessed one that has acted, and is not healed.
     pub(crate) fn other_fault(&self) -> Option<&AssessedFault> {
-        let own = self.fault()?.fault.id;
+        let assessed = self.fault()?.fault.id;
         self.faults
             .iter()
-            .rfind(|other| other.stage == FaultStatus::Active && other.fault.id != own)
+            .rfind(|other| other.status == FaultStatus::Active && other.fault.id != assessed)
     }
 
     /// Returns whether another fault has been active since this one began. Only a rerun can then
     /// tell which of them has done harm.
-    pub(crate) fn has_rival(&self, fault: &AssessedFault) -> bool {
+    pub(crate) fn has_concurrent_fault(&self, fault: &AssessedFault) -> bool {
         self.faults.iter().any(|other| {
             other.fault.id != fault.fault.id
                 && other.activated.is_some()
@@ -155,16 +171,27 @@ impl<'a> Assessment<'a> {
         })
     }
 
-    /// Returns the newest unhealed fault. One that stays latent gives way to one that acts, except in
-    /// a lesson, whose text is about the fault that it has just injected.
+    /// Returns the newest unhealed fault. One that stays latent is skipped in favour of an older
+    /// one, except in a lesson, whose text is about the fault that it has just injected.
     pub(crate) fn active_fault(&self) -> Option<&AssessedFault> {
-        let unhealed = || self.faults.iter().filter(|fault| fault.stage != FaultStatus::Healed);
-        let is_idle = |it: &AssessedFault| {
-            it.activated.is_none() && !it.is_armed && self.ago(it.fault.at) > state::TOLERATED_AFTER
-        };
-        unhealed()
-            .rfind(|it| self.session.is_in_lesson() || !is_idle(it))
-            .or_else(|| unhealed().next_back())
+        let newest = self.unhealed_faults().next_back()?;
+        if self.session.is_in_lesson() {
+            return Some(newest);
+        }
+        self.unhealed_faults().rfind(|fault| !self.has_stayed_latent(fault)).or(Some(newest))
+    }
+
+    fn unhealed_faults(&self) -> impl DoubleEndedIterator<Item = &AssessedFault> {
+        self.faults.iter().filter(|fault| fault.status != FaultStatus::Healed)
+    }
+
+    fn has_stayed_latent(&self, fault: &AssessedFault) -> bool {
+        fault.activated.is_none() && !fault.is_armed && self.ago(fault.fault.at) > TOLERATED_AFTER
+    }
+
+    /// Returns whether faults were injected, and every one of them has been healed.
+    fn are_all_faults_healed(&self) -> bool {
+        !self.faults.is_empty() && self.active_fault().is_none()
     }
 
     /// Returns the fault to show beside the current error and failure. For a safety violation, that
@@ -175,28 +202,40 @@ impl<'a> Assessment<'a> {
         corrupting.or(self.fault())
     }
 
+    /// Returns the newest fault that corrupts state and was activated before `violation`.
     fn corrupting_fault(&self, violation: &Finding) -> Option<&AssessedFault> {
         self.faults.iter().rfind(|fault| {
             effect::corrupts_state(&fault.fault.spec)
-                && fault.activated.is_some_and(|(record, _)| record <= violation.event)
+                && fault.activated.is_some_and(|activation| activation.record <= violation.event)
         })
     }
 
     /// Returns whether a finding is about the system's state, and not about its service.
     pub(crate) fn is_error(&self, finding: &Finding) -> bool {
+        if properties::is(finding, &[&gray_failure::KIND]) {
+            return self.is_gray_failure_plausible(finding);
+        }
         match finding.grade {
-            // Clients that wait for a crashed or slow leader see failures at healthy nodes too.
-            _ if properties::is(finding, &[&gray_failure::KIND]) => {
-                let is_its_own = |fault: &AssessedFault| match finding.subject {
-                    Subject::Node(node) if self.flow.is_none() => fault.targets.contains(&node),
-                    _ => true,
-                };
-                self.faults.is_empty()
-                    || self.faults.iter().any(|fault| fault.is_gray() && is_its_own(fault))
-            }
             Severity::Deviation | Severity::Breach => true,
             Severity::Stall => self.is_masked_divergence(finding),
             Severity::Failure => false,
+        }
+    }
+
+    /// Returns whether a reported gray failure fits the injected faults, if there are any. Clients
+    /// that wait for a crashed or slow leader see failures at healthy nodes too.
+    fn is_gray_failure_plausible(&self, finding: &Finding) -> bool {
+        if self.faults.is_empty() {
+            return true;
+        }
+        let mut gray_faults = self.faults.iter().filter(|fault| fault.is_gray());
+        match finding.subject {
+            // In a cluster, the gray fault must be on the reported node. In a service graph, any
+            // gray fault will do.
+            Subject::Node(node) if self.flow.is_none() => {
+                gray_faults.any(|fault| fault.targets.contains(&node))
+            }
+            _ => gray_faults.next().is_some(),
         }
     }
 
@@ -205,28 +244,30 @@ impl<'a> Assessment<'a> {
         properties::is(finding, &[&convergence::KIND]) && self.cluster.voting.is_some()
     }
 
+    /// Returns the most important error of the current period.
     pub(crate) fn error(&self) -> Option<&Error<'a>> {
         self.current.errors.first()
     }
 
+    /// Returns the most important failure of the current period.
     pub(crate) fn failure(&self) -> Option<&Failure<'a>> {
         self.current.failures.first()
     }
 
-    /// Returns the safety violation that the current failure or, failing that, error consists of.
+    /// Returns the safety violation behind the current failure, or else behind the current error.
     pub(crate) fn violation(&self) -> Option<&'a Finding> {
-        let findings =
-            [self.failure().and_then(Failure::violation), self.error().and_then(Error::finding)];
-        findings.into_iter().flatten().find(|finding| finding.is_safety())
+        let of_failure = self.failure().and_then(Failure::violation);
+        let of_error = self.error().and_then(Error::finding);
+        [of_failure, of_error].into_iter().flatten().find(|finding| finding.is_safety())
     }
 
-    /// Returns the finding that the state consists of, if any.
+    /// Returns the finding behind the run's state, if any.
     pub(crate) fn state_finding(&self) -> Option<&Finding> {
         match self.state {
             State::Unsafe(finding) | State::Ongoing(finding) | State::Lagging(finding) => {
                 Some(finding)
             }
-            State::Stalled(place) => self.current.failures[place].finding(),
+            State::Stalled(index) => self.current.failures[index].finding(),
             _ => None,
         }
     }
@@ -234,43 +275,67 @@ impl<'a> Assessment<'a> {
     /// Returns the finding whose explanation best answers "why?": the violated guarantee, or else
     /// the evidence of the current failure, or else that of the current error.
     pub(crate) fn main_finding(&self) -> Option<&Finding> {
-        let mut failures = self.current.failures.iter();
-        let of_failure = failures.find_map(|failure| match failure.kind {
+        if let Some(violation) = self.violation() {
+            return Some(violation);
+        }
+        // The retry that repeats a write is often slow too, which matters less.
+        if self.has_at_most_one_slow_request()
+            && let Some(repeat) = self.error_findings().find(|finding| finding.is_repeated_work())
+        {
+            return Some(repeat);
+        }
+        self.failure_evidence().or_else(|| self.error_findings().next())
+    }
+
+    /// Returns whether the current period has no failure other than a single slow request.
+    fn has_at_most_one_slow_request(&self) -> bool {
+        let Period { requests, failures, .. } = &self.current;
+        requests.counts.slow <= 1
+            && failures.iter().all(|failure| matches!(failure.kind, FailureKind::Slow))
+    }
+
+    /// Iterates over the findings of the current period's errors, most important first.
+    fn error_findings(&self) -> impl Iterator<Item = &'a Finding> {
+        self.current.errors.iter().filter_map(Error::finding)
+    }
+
+    /// Returns the finding for the first failure that has one, unless it predates the current
+    /// period.
+    fn failure_evidence(&self) -> Option<&Finding> {
+        let finding = self.current.failures.iter().find_map(|failure| match failure.kind {
             FailureKind::Failed => self.findings.last_failed,
             FailureKind::Slow => self.findings.last_slow,
             _ => failure.finding(),
-        });
+        })?;
+        if finding.at >= self.current.requests.since {
+            return Some(finding);
+        }
+
         // A stall that goes on is current, however long ago it began.
-        let goes_on = |it: &Finding| {
-            it.grade == Severity::Stall && self.session.panel().stands(it.property, it.subject)
-        };
-        let of_failure =
-            of_failure.filter(|it| it.at >= self.current.requests.since || goes_on(it));
-        // The retry that repeats a write is often slow too, which matters less.
-        let is_mild = self.current.requests.counts.slow <= 1
-            && self.current.failures.iter().all(|it| matches!(it.kind, FailureKind::Slow));
-        let mut errors = self.current.errors.iter().filter_map(Error::finding);
-        self.violation()
-            .or(errors.find(|it| is_mild && it.is_repeated_work()))
-            .or(of_failure)
-            .or_else(|| self.current.errors.iter().find_map(Error::finding))
+        let is_ongoing_stall = finding.grade == Severity::Stall
+            && self.session.panel().stands(finding.property, finding.subject);
+        is_ongoing_stall.then_some(finding)
     }
 
-    /// Returns the newest finding of the whole run that is in a lane of failures.
+    /// Returns the newest finding of the whole run that is about a failure.
     pub(crate) fn last_failure(&self) -> Option<&'a Finding> {
-        let found =
-            self.all_findings().filter(|it| !self.is_error(it) && it.grade != Severity::Deviation);
-        let of_requests =
-            [self.findings.last_failed, self.findings.last_slow].into_iter().flatten();
-        found.chain(of_requests).max_by_key(|it| it.event)
+        let of_properties = self
+            .all_findings()
+            .filter(|finding| !self.is_error(finding) && finding.grade != Severity::Deviation);
+        let of_requests = [self.findings.last_failed, self.findings.last_slow];
+        of_properties.chain(of_requests.into_iter().flatten()).max_by_key(|finding| finding.event)
     }
 
-    /// Returns the finding that a replaced leader still acts as one, if that is the state of the run.
+    /// Returns the finding that a replaced leader still acts as one, if that is the state of the
+    /// run.
     pub(crate) fn stale_leader_finding(&self) -> Option<&'a Finding> {
-        matches!(self.state, State::StaleLeader { .. } | State::SplitBrain(..)).then_some(())?;
-        let open = self.findings.episodes.iter().filter(|it| it.ended.is_none());
-        open.map(|it| it.finding)
-            .rfind(|it| properties::is(it, &[&crate::oracles::errors::stale_leader::KIND]))
+        if !matches!(self.state, State::StaleLeader { .. } | State::SplitBrain(..)) {
+            return None;
+        }
+        let latest = self.findings.episodes.iter().rfind(|episode| {
+            episode.ended.is_none() && properties::is(episode.finding, &[&stale_leader::KIND])
+        })?;
+        Some(latest.finding)
     }
 
     /// Iterates over the findings of the whole run, oldest first. Those about a single slow or
@@ -282,7 +347,7 @@ impl<'a> Assessment<'a> {
     /// Returns the start and end of the latest period without a leader.
     pub(crate) fn leaderless_period(&self) -> Option<(Instant, Option<Instant>)> {
         let mut episodes = self.findings.episodes.iter();
-        let latest = episodes.rfind(|it| properties::is_no_leader(it.finding))?;
+        let latest = episodes.rfind(|episode| properties::is_no_leader(episode.finding))?;
         Some((latest.finding.at, latest.ended))
     }
 
@@ -296,11 +361,11 @@ impl<'a> Assessment<'a> {
         self.now.since(at)
     }
 
-    /// Returns the start of the period whose safety violations still count as current: the
-    /// injection of the oldest unhealed fault or, if all are healed, of the newest.
+    /// Returns the time from which safety violations still count as current: the injection of the
+    /// oldest unhealed fault or of the period's own fault, whichever is earlier.
     fn violations_since(&self, scope: Scope<'_>) -> Instant {
-        let unhealed = self.faults.iter().find(|fault| fault.stage != FaultStatus::Healed);
-        let oldest = unhealed.into_iter().chain(scope.fault);
-        oldest.map(|fault| fault.fault.at).min().unwrap_or(Instant::ZERO)
+        let candidates = [self.unhealed_faults().next(), scope.fault];
+        let injections = candidates.into_iter().flatten().map(|fault| fault.fault.at);
+        injections.min().unwrap_or(Instant::ZERO)
     }
 }

@@ -1,60 +1,80 @@
-//! The injection or repair that the screen is about.
+//! Finds the latest injection or repair of a fault, which is what the screen reports on.
 
 use super::{AssessedFault, FaultEffect};
 use crate::lab::{Fault, Session};
 use crate::sim::script::directive::NO_FAULT;
-use crate::sim::{Input, Instant, Span, TimedInput};
+use crate::sim::{FaultId, Input, Instant, Span, TimedInput};
 
-/// The most time between the inputs of one key.
-const ONE_KEY: Span = Span(100);
+/// One key press may heal several faults, a microsecond apart. Repairs within this time count as
+/// one.
+const SAME_REPAIR_WITHIN: Span = Span(100);
 
+/// The injection or the repair of a fault.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Occasion {
+pub(crate) struct FaultChange {
     pub fault: Fault,
     pub at: Instant,
     pub is_repair: bool,
 }
 
-impl Occasion {
-    /// Returns whether this is a repair that has healed `fault`, perhaps among others.
-    pub fn has_ended(&self, fault: &AssessedFault) -> bool {
-        self.is_repair && fault.healed.is_some_and(|healed| self.at.since(healed) <= ONE_KEY)
-    }
-
-    /// Returns the latest one. Lessons, service graphs and a script that is not over have none.
-    pub fn latest(session: &Session) -> Option<Occasion> {
+impl FaultChange {
+    /// Returns the latest injection or repair. If several faults were healed together, it names the
+    /// most notable. Lessons, service graphs, custom protocols and unfinished scripts have none.
+    pub fn latest(session: &Session) -> Option<FaultChange> {
         if session.is_in_lesson() || !session.is_free_running_cluster() {
             return None;
         }
         let inputs = session.past_inputs();
-        let is_of_fault = |timed: &TimedInput| match timed.input {
-            Input::Inject(id, _) => id != NO_FAULT,
-            Input::Heal(_) => true,
-            Input::Set { .. } => false,
-        };
-        let last = inputs.iter().rposition(is_of_fault)?;
-        let is_repair = matches!(inputs[last].input, Input::Heal(_));
-        let faults = session.faults();
-        let find = |id| faults.iter().map(|(fault, _)| fault).find(|fault| fault.id == id);
-        // One key may have healed several faults, a microsecond apart.
+        let last = inputs.iter().rposition(is_injection_or_repair)?;
         let at = inputs[last].at;
-        let mut candidates = Vec::new();
-        for timed in inputs[..=last].iter().rev() {
-            match timed.input {
-                Input::Inject(id, _) if !is_repair => {
-                    return Some(Occasion { fault: find(id)?.clone(), at, is_repair });
-                }
-                Input::Heal(id) if at.since(timed.at) <= ONE_KEY => candidates.extend(find(id)),
-                _ => break,
-            }
+
+        let faults = session.faults();
+        let find_fault = |id| faults.iter().map(|(fault, _)| fault).find(|fault| fault.id == id);
+
+        if let Input::Inject(id, _) = inputs[last].input {
+            return Some(FaultChange { fault: find_fault(id)?.clone(), at, is_repair: false });
         }
-        // A node that returns says most, and the end of a latent fault least.
-        let fault = candidates.into_iter().min_by_key(|fault| {
-            // A flipped bit can act after its repair, but the walkthrough must not change halfway.
-            let activated = session.fault_history(fault.id).activated;
-            let is_latent = activated.is_none_or(|(_, began)| began > at);
-            (is_latent, FaultEffect::from_fault(&fault.spec).keeps_harming())
-        })?;
-        Some(Occasion { fault: fault.clone(), at, is_repair })
+        let healed = faults_healed_at(&inputs[..=last], at).into_iter().filter_map(find_fault);
+        let fault = healed.min_by_key(|fault| repair_rank(session, fault, at))?.clone();
+        Some(FaultChange { fault, at, is_repair: true })
     }
+
+    /// Returns whether this is a repair that has healed `fault`, perhaps among others.
+    pub fn has_ended(&self, fault: &AssessedFault) -> bool {
+        self.is_repair
+            && fault.healed.is_some_and(|healed| self.at.since(healed) <= SAME_REPAIR_WITHIN)
+    }
+}
+
+fn is_injection_or_repair(timed: &TimedInput) -> bool {
+    match timed.input {
+        // A script line that is not a fault is encoded as an injection of `NO_FAULT`.
+        Input::Inject(id, _) => id != NO_FAULT,
+        Input::Heal(_) => true,
+        Input::Set { .. } => false,
+    }
+}
+
+/// Lists the faults that were healed by the repair at the end of `inputs`, whose time is `at`.
+fn faults_healed_at(inputs: &[TimedInput], at: Instant) -> Vec<FaultId> {
+    let mut healed = Vec::new();
+    for timed in inputs.iter().rev() {
+        match timed.input {
+            Input::Heal(id) if at.since(timed.at) <= SAME_REPAIR_WITHIN => {
+                healed.push(id);
+            }
+            _ => break,
+        }
+    }
+    healed
+}
+
+/// Returns a sort key for the faults that were healed together `at` a time. The return of a crashed
+/// or paused node is the most notable and comes first. The end of a latent fault comes last.
+fn repair_rank(session: &Session, fault: &Fault, at: Instant) -> impl Ord + use<> {
+    // A flipped bit can first act after its repair. Count it as latent all the same, so that the
+    // choice of fault does not change later.
+    let activated = session.fault_history(fault.id).activated;
+    let was_latent = activated.is_none_or(|activation| activation.at > at);
+    (was_latent, FaultEffect::from_fault(&fault.spec).keeps_harming())
 }

@@ -1,4 +1,7 @@
-//! How the violation of each checked property is weighed.
+//! Classifies and ranks the oracles' findings by the property that they are about.
+//!
+//! An *oracle* checks one property, which its `Kind` describes, and reports a violation as a
+//! *finding*. A *headline* is the word that the screen shows for that, such as `STALE READ`.
 
 use crate::oracles::display_names::Headline;
 use crate::oracles::errors::atomic_commit::{in_doubt, outcomes};
@@ -22,11 +25,13 @@ pub(crate) fn headline(finding: &Finding) -> Option<Headline> {
 }
 
 pub(crate) fn headline_of(property: &str) -> Option<Headline> {
-    CATALOGUE.iter().find(|it| it.kind.property == property)?.headline
+    CATALOGUE.iter().find(|entry| entry.kind.property == property)?.headline
 }
 
-/// Returns a finding's place among those of its headline group. Lower is more serious.
-pub(super) fn rank(finding: &Finding) -> (bool, u8) {
+/// Returns a sort key that puts the most serious finding first. Rates come after all other
+/// properties. Within each of the two, the headline's rank decides, and a finding without a
+/// headline is last.
+pub(super) fn rank(finding: &Finding) -> impl Ord + use<> {
     (is_rate(finding), headline(finding).map_or(u8::MAX, |headline| headline.rank))
 }
 
@@ -37,7 +42,8 @@ pub(crate) fn is_rate(finding: &Finding) -> bool {
     is(finding, &[&SERVED, &WHOLE, &FRESH, &SLOWDOWN_KIND])
 }
 
-/// Returns whether the finding reports a wait, and cites first the record at which that began.
+/// Returns whether the finding reports that something has taken too long, such as a decision or a
+/// delivery. The first record of its evidence is then the start of the wait.
 pub(super) fn is_wait(finding: &Finding) -> bool {
     is(
         finding,
@@ -59,6 +65,8 @@ pub(crate) fn is_bad_read(finding: &Finding) -> bool {
 
 /// Returns whether healing the fault cannot undo the damage, as with a lost write.
 pub(super) fn is_permanent(finding: &Finding) -> bool {
+    // Conflicting decisions are final. `AC1` says that all participants of a transaction reach the
+    // same decision.
     let decisions = [&agreement::KIND, &state_machine_safety::KIND, outcomes::AC1_PROPERTY.kind];
     match finding.grade {
         Severity::Failure => finding.is_safety() && !is_bad_read(finding) && !is_rate(finding),
@@ -82,26 +90,31 @@ pub(crate) fn is_no_leader(finding: &Finding) -> bool {
     is(finding, &[&no_leader::KIND])
 }
 
-/// The importance from which an error says more than the immediate effect of the fault.
-pub(super) const SERIOUS: u8 = 5;
+/// The least importance of an error that outranks the immediate effect of the fault.
+const SERIOUS: u8 = 5;
 
-/// Returns how much an error says about the run. Higher is more important.
+pub(super) fn is_serious(finding: &Finding) -> bool {
+    importance(finding) >= SERIOUS
+}
+
+/// Returns how much an error reveals about the run. Higher is more important, and only the order of
+/// the numbers matters. A `Breach` is a violated safety invariant.
 pub(super) fn importance(finding: &Finding) -> u8 {
-    let is = |kinds: &[&Kind]| is(finding, kinds);
-    match finding.grade {
-        Severity::Breach => 9,
-        _ if is(&[&stale_leader::KIND]) || finding.is_repeated_work() => 8,
-        _ if is(&[&no_leader::KIND, &two_leaders::KIND, &operators_locked_out::KIND]) => 7,
-        _ if is(&[
-            &overloaded::KIND,
-            in_doubt::IN_DOUBT_PROPERTY.kind,
-            &impaired_service::KIND,
-        ]) =>
-        {
-            SERIOUS
-        }
-        _ if is(&[&gray_failure::KIND]) => 4,
-        _ if is(&[&false_suspicion::KIND, &false_alarm::KIND]) => 3,
-        _ => 2,
+    let leadership = [&no_leader::KIND, &two_leaders::KIND];
+    let blocked = [&overloaded::KIND, in_doubt::IN_DOUBT_PROPERTY.kind, &impaired_service::KIND];
+    if finding.grade == Severity::Breach {
+        9
+    } else if is(finding, &[&stale_leader::KIND]) || finding.is_repeated_work() {
+        8
+    } else if is(finding, &leadership) || is(finding, &[&operators_locked_out::KIND]) {
+        7
+    } else if is(finding, &blocked) {
+        SERIOUS
+    } else if is(finding, &[&gray_failure::KIND]) {
+        4
+    } else if is(finding, &[&false_suspicion::KIND, &false_alarm::KIND]) {
+        3
+    } else {
+        2
     }
 }

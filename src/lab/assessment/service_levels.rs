@@ -9,38 +9,49 @@ use crate::lab::Session;
 use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, Recovery, ServiceLevels, Status,
 };
+use crate::sim::Rate;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Levels {
     pub measured: Arc<ServiceLevels>,
-    pub judgements: Vec<ObjectiveResult>,
+    pub objective_results: Vec<ObjectiveResult>,
 }
 
 impl Levels {
     /// Reads the current service levels. Returns `None` if the run is not a service graph. Also
     /// returns `None` for a replay of a real incident, because its scaled clock distorts latencies.
     pub(super) fn of(session: &Session) -> Option<Levels> {
-        let recorder = session.service_levels();
-        let recorder = recorder.filter(|_| incidents::of(session.scenario()).is_none())?;
+        let recorder = session.service_levels()?;
+        if incidents::of(session.scenario()).is_some() {
+            return None;
+        }
         let measured = recorder.sampled(session.clock());
-        Some(Levels { judgements: measured.check_objectives(&session.scenario().slo), measured })
+        Some(Levels {
+            objective_results: measured.check_objectives(&session.scenario().slo),
+            measured,
+        })
     }
 
     /// Returns a sort key for a group of requests that is greater the worse the fault affected it.
+    /// Groups that have not recovered are worst, and then those with the lowest success rate during
+    /// the fault. A group without requests in that time counts as the best.
     pub(crate) fn impact_key(level: &GroupServiceLevel) -> impl Ord + use<> {
-        let success = level.during.success_rate().map_or(u32::MAX, crate::sim::Rate::as_ppm);
+        let success = level.during.success_rate().map_or(u32::MAX, Rate::as_ppm);
         (level.recovery.is_outstanding(), Reverse(success))
     }
 
     /// Returns the service levels of the group of requests that the fault affected most. Returns
     /// the totals for all requests instead if the fault affected every group, or none.
     pub(crate) fn worst(&self) -> &GroupServiceLevel {
-        let is_unaffected = |level: &GroupServiceLevel| level.recovery == Recovery::Unaffected;
-        let harmed = self.measured.breakdown().filter(|it| it.recovery > Recovery::Unaffected);
-        let worst = harmed.max_by_key(|level| Levels::impact_key(level));
-        worst
-            .filter(|_| self.measured.breakdown().any(is_unaffected))
-            .unwrap_or(self.measured.overall())
+        let overall = self.measured.overall();
+        let has_unaffected_group =
+            self.measured.breakdown().any(|group| group.recovery == Recovery::Unaffected);
+        if !has_unaffected_group {
+            return overall;
+        }
+        let harmed =
+            self.measured.breakdown().filter(|group| group.recovery > Recovery::Unaffected);
+        harmed.max_by_key(|group| Levels::impact_key(group)).unwrap_or(overall)
     }
 
     /// Returns whether the service levels have not yet recovered to their values before the fault.
@@ -50,6 +61,6 @@ impl Levels {
 
     /// Returns the result for the first SLO objective that the run misses, if any.
     pub(crate) fn first_missed_slo(&self) -> Option<&ObjectiveResult> {
-        self.judgements.iter().find(|judgement| judgement.status == Status::Missed)
+        self.objective_results.iter().find(|judgement| judgement.status == Status::Missed)
     }
 }

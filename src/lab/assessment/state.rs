@@ -1,9 +1,17 @@
 //! The overall state of a run: the one most important fact about it at this moment.
+//!
+//! [`State::of`] tries a list of rules, from the most serious to the least, and the first that
+//! applies decides. Each rule is a function below.
+//!
+//! The rules read the run's *errors* (incorrect internal states), its *failures* (incorrect
+//! service) and the oracles' *findings* behind them. A finding's *headline* is its status text,
+//! such as `STALE READ`, which has a group and a rank. `run.levels` and `run.flow` are the service
+//! levels and the traffic of a service graph.
 
 use super::failures::fails_now;
 use super::{
-    Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Leadership, Levels, Outage,
-    Sign, properties,
+    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Leadership,
+    Levels, Outage, Sign, properties,
 };
 use crate::faults::FaultSpec;
 use crate::lab::FaultStatus;
@@ -18,6 +26,8 @@ use crate::sim::{Address, Instant, Span};
 pub(crate) const TOLERATED_AFTER: Span = Span::millis(500);
 /// A burst ends at once, but its requests go on for this long, which is their usual deadline.
 const BURST_PERIOD: Span = Span::secs(2);
+/// After a repair, an outage goes on while this percentage of a traffic source's requests fail.
+const OUTAGE_PERCENT_MIN: f64 = 10.0;
 
 /// The state of a run. If several apply, the first in this order is chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +51,7 @@ pub(crate) enum State<'a> {
     SplitBrain(Address, Address),
     /// An outage of a service graph or a notable error is going on.
     Ongoing(&'a Finding),
-    /// A liveness violation is going on: the failure at this place in the current period.
+    /// A liveness violation is going on: the failure at this index in the current period.
     Stalled(usize),
     Unavailable(Symptom),
     Degraded(Symptom),
@@ -95,7 +105,6 @@ pub(crate) enum Symptom {
 
 impl<'a> State<'a> {
     pub(super) fn of(run: &Assessment<'a>) -> State<'a> {
-        let has_leader = run.cluster.leadership != Leadership::None;
         safety(run)
             .or_else(|| outage(run))
             .or_else(|| overload(run))
@@ -103,10 +112,10 @@ impl<'a> State<'a> {
             .or_else(|| ongoing(run, HeadlineGroup::Ongoing))
             .or_else(|| match &run.levels {
                 Some(levels) => failing_services(run, levels),
-                None => failing(run),
+                None => failing_requests(run),
             })
             .or_else(|| backlog(run))
-            .or_else(|| ongoing(run, HeadlineGroup::Detector).filter(|_| !has_leader))
+            .or_else(|| detector_mistake(run))
             .or_else(|| detection(run))
             .or_else(|| new_fault(run))
             .unwrap_or_else(|| serving(run))
@@ -114,15 +123,17 @@ impl<'a> State<'a> {
 }
 
 /// Lists the findings of the violations and errors that are not over.
-fn standing<'a>(run: &Assessment<'a>) -> impl Iterator<Item = &'a Finding> {
+fn ongoing_findings<'a>(run: &Assessment<'a>) -> impl Iterator<Item = &'a Finding> {
     let failures = run.current.failures.iter().filter(|failure| !failure.is_over);
     let errors = run.current.errors.iter().filter(|error| !error.is_over);
     failures.filter_map(Failure::violation).chain(errors.filter_map(Error::finding))
 }
 
 fn safety<'a>(run: &Assessment<'a>) -> Option<State<'a>> {
-    let violations = standing(run).filter(|it| it.is_safety() && !properties::is_rate(it));
-    violations.min_by_key(|finding| properties::rank(finding)).map(State::Unsafe)
+    ongoing_findings(run)
+        .filter(|finding| finding.is_safety() && !properties::is_rate(finding))
+        .min_by_key(|finding| properties::rank(finding))
+        .map(State::Unsafe)
 }
 
 fn outage<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
@@ -133,6 +144,7 @@ fn outage<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     })
 }
 
+/// Returns `Overloaded` if a node has a long queue during extra load, or just after a burst.
 fn overload<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     let is_burst = run.faults.iter().any(|fault| {
         matches!(fault.fault.spec.inner(), FaultSpec::Burst { .. })
@@ -148,119 +160,162 @@ fn leadership<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     if !run.cluster.has_stable_leader(run.session) {
         return None;
     }
+    // The nodes that consider themselves leader are sorted by epoch, the highest first.
     match run.cluster.leaders[..] {
         [] if !run.cluster.awaits_leader => None,
-        [] if run.session.panel().truth().last_led().is_none()
-            && run.faults.is_empty()
-            && run.failure().is_none() =>
-        {
-            Some(State::Starting)
-        }
+        [] if is_awaiting_first_election(run) => Some(State::Starting),
         [] => Some(State::NoLeader),
+        [_] => None,
         [(new, newest), .., (old, oldest)] if newest.epoch > oldest.epoch => {
             Some(State::StaleLeader { old, new })
         }
         [(one, _), .., (other, _)] => Some(State::SplitBrain(one, other)),
-        [_] => None,
     }
+}
+
+/// Returns whether there has been no leader yet, and nothing has gone wrong.
+fn is_awaiting_first_election(run: &Assessment<'_>) -> bool {
+    let has_had_leader = run.session.panel().truth().last_led().is_some();
+    !has_had_leader && run.faults.is_empty() && run.failure().is_none()
 }
 
 /// Returns the most serious ongoing error or failure whose headline is in `group`.
 fn ongoing<'a>(run: &Assessment<'a>, group: HeadlineGroup) -> Option<State<'a>> {
-    // Health checks can miss a fault of any class, which does not make it a gray failure.
-    let is_gray = run.active_fault().is_none_or(super::AssessedFault::is_gray);
-    let findings =
-        standing(run).filter(|it| is_gray || !properties::is(it, &[&gray_failure::KIND]));
-    let states = findings.filter(|it| !run.is_masked_divergence(it)).map(|finding| {
-        let is_over = properties::is(finding, &[&SERVED]) && is_served_again(run);
-        (
-            finding,
-            if is_over { State::Recovering(Symptom::ServedAgain) } else { State::Ongoing(finding) },
-        )
-    });
-    let stalls = run.current.failures.iter().enumerate().filter_map(|(place, it)| match &it.kind {
-        FailureKind::Stall(finding) if !it.is_over => Some((&**finding, State::Stalled(place))),
+    let findings = ongoing_findings(run)
+        .filter(|finding| is_notable(run, finding))
+        .filter_map(|finding| Some((rank_in(group, finding)?, state_of_finding(run, finding))));
+
+    let failures = run.current.failures.iter().enumerate();
+    let stalls = failures.filter_map(|(index, failure)| match &failure.kind {
+        FailureKind::Stall(finding) if !failure.is_over => {
+            Some((rank_in(group, finding)?, State::Stalled(index)))
+        }
         _ => None,
     });
-    let headlined = states.map(|(it, state)| (properties::headline(it), state));
-    let headlined = headlined.chain(stalls.map(|(it, state)| (properties::headline(it), state)));
-    let ranked =
-        headlined.filter_map(|(it, state)| Some((it.filter(|it| it.group == group)?.rank, state)));
-    ranked.min_by_key(|(rank, _)| *rank).map(|(_, state)| state)
+
+    let (_, state) = findings.chain(stalls).min_by_key(|(rank, _)| *rank)?;
+    Some(state)
+}
+
+/// Returns whether a finding may decide the state of the run.
+fn is_notable(run: &Assessment<'_>, finding: &Finding) -> bool {
+    if properties::is(finding, &[&gray_failure::KIND]) {
+        // Health checks can miss a fault of any class, which does not make it a gray failure.
+        return run.active_fault().is_none_or(AssessedFault::is_gray);
+    }
+    !run.is_masked_divergence(finding)
+}
+
+/// Returns the rank of a finding's headline, if it is in `group`. Lower is more serious.
+fn rank_in(group: HeadlineGroup, finding: &Finding) -> Option<u8> {
+    let headline = properties::headline(finding)?;
+    (headline.group == group).then_some(headline.rank)
+}
+
+fn state_of_finding<'a>(run: &Assessment<'_>, finding: &'a Finding) -> State<'a> {
+    if properties::is(finding, &[&SERVED]) && is_served_again(run) {
+        State::Recovering(Symptom::ServedAgain)
+    } else {
+        State::Ongoing(finding)
+    }
 }
 
 /// Returns whether most requests to a service graph succeed again after an outage.
 fn is_served_again(run: &Assessment<'_>) -> bool {
+    // The outage is not over while one group of requests is degraded and another is unaffected.
     let degraded = run.levels.as_ref().filter(|levels| levels.is_degraded());
     if degraded.is_some_and(|levels| levels.worst().group != RequestGroup::All) {
         return false;
     }
+
     let sources = || run.flow.iter().flat_map(|flow| flow.visits.values());
-    let is_healed = !run.faults.is_empty() && run.active_fault().is_none();
-    is_healed && sources().all(|it| it.served > 0.0 && it.bad_percent() < 10.0)
-        || degraded.is_none()
-            && sources().all(|it| it.lost <= 0.0)
-            && sources().any(|it| it.served > 0.0)
+    let do_most_succeed =
+        sources().all(|source| source.served > 0.0 && source.bad_percent() < OUTAGE_PERCENT_MIN);
+    let do_all_succeed =
+        sources().all(|source| source.lost <= 0.0) && sources().any(|source| source.served > 0.0);
+    // After a repair, a few failures are allowed. Otherwise every request must succeed, and the
+    // service levels must be back to normal.
+    (run.are_all_faults_healed() && do_most_succeed) || (degraded.is_none() && do_all_succeed)
 }
 
-fn failing<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
+/// Judges a run without service levels by its requests.
+fn failing_requests<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     let requests = &run.current.requests;
-    let repaired = run.fault().and_then(super::AssessedFault::repaired);
-    let is_late = |span: Span| requests.slo.is_some_and(|slo| span > slo);
-    let since = |at: Option<Instant>| run.ago(at.unwrap_or(Instant::ZERO));
-    let is_silent = is_late(since(requests.last_served)) && is_late(since(repaired));
-    Some(match () {
-        () if requests.overdue > 0 && is_silent => {
-            State::Unavailable(Symptom::NothingServed(since(requests.last_served)))
-        }
-        () if requests.are_writes_failing => {
-            State::Unavailable(Symptom::NoWriteServed(since(requests.last_write_served)))
-        }
-        () if requests.is_failing && requests.counts.failed() > 0 => {
-            State::Degraded(Symptom::Failed)
-        }
-        () if requests.is_failing => State::Degraded(Symptom::Slow),
-        () if requests.overdue == 0 => return None,
-        () if requests.is_draining => State::Recovering(Symptom::Overdue),
-        () => State::Degraded(Symptom::Overdue),
-    })
-}
+    let time_since = |at: Option<Instant>| run.ago(at.unwrap_or(Instant::ZERO));
+    let since_served = time_since(requests.last_served);
+    let since_repair = time_since(run.fault().and_then(AssessedFault::repaired));
 
-fn failing_services<'a>(run: &Assessment<'_>, levels: &Levels) -> Option<State<'a>> {
-    let failure = run.failure()?;
-    let is_healed = !run.faults.is_empty() && run.active_fault().is_none();
-    // If no group of requests stands out, the total says most.
-    let is_uniform = levels.worst().group == RequestGroup::All;
-    Some(match failure.kind {
-        FailureKind::Failed if levels.is_degraded() && is_uniform => {
-            State::Degraded(Symptom::Failed)
-        }
-        _ if levels.is_degraded() && !failure.is_over => State::Degraded(Symptom::ServiceLevels),
-        _ if fails_now(run, levels, &run.current.requests) && is_healed => {
-            State::Recovering(Symptom::Failed)
-        }
-        _ if fails_now(run, levels, &run.current.requests) => State::Degraded(Symptom::Failed),
-        FailureKind::MissedSlo(_) => State::SloMissed,
-        _ => return None,
-    })
-}
+    // Nothing has been served for longer than the SLO allows. A repair restarts that wait.
+    let is_silent = requests.slo.is_some_and(|slo| since_served > slo && since_repair > slo);
+    if requests.overdue > 0 && is_silent {
+        return Some(State::Unavailable(Symptom::NothingServed(since_served)));
+    }
+    if requests.are_writes_failing {
+        let since_write = time_since(requests.last_write_served);
+        return Some(State::Unavailable(Symptom::NoWriteServed(since_write)));
+    }
+    if requests.is_failing {
+        let symptom = if requests.counts.failed() > 0 { Symptom::Failed } else { Symptom::Slow };
+        return Some(State::Degraded(symptom));
+    }
 
-fn backlog<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
-    run.cluster.backlogs.first()?;
-    match (run.active_fault(), run.failure()) {
-        _ if run.faults.is_empty() => None,
-        (None, Some(_)) => Some(State::Recovering(Symptom::Backlog)),
-        _ => Some(State::Backlogged),
+    if requests.overdue == 0 {
+        None
+    } else if requests.is_draining {
+        Some(State::Recovering(Symptom::Overdue))
+    } else {
+        Some(State::Degraded(Symptom::Overdue))
     }
 }
 
-/// A failure detector's job is to notice a crash, whether or not clients are served.
+/// Judges a run by its service levels.
+fn failing_services<'a>(run: &Assessment<'_>, levels: &Levels) -> Option<State<'a>> {
+    let failure = run.failure()?;
+    if levels.is_degraded() {
+        // If no group of requests stands out, the total of failed requests is the best summary.
+        let is_uniform = levels.worst().group == RequestGroup::All;
+        if is_uniform && matches!(failure.kind, FailureKind::Failed) {
+            return Some(State::Degraded(Symptom::Failed));
+        }
+        if !failure.is_over {
+            return Some(State::Degraded(Symptom::ServiceLevels));
+        }
+    }
+    if fails_now(run, levels, &run.current.requests) {
+        return Some(if run.are_all_faults_healed() {
+            State::Recovering(Symptom::Failed)
+        } else {
+            State::Degraded(Symptom::Failed)
+        });
+    }
+    matches!(failure.kind, FailureKind::MissedSlo(_)).then_some(State::SloMissed)
+}
+
+fn backlog<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
+    if run.cluster.backlogs.is_empty() || run.faults.is_empty() {
+        return None;
+    }
+    if run.are_all_faults_healed() && run.failure().is_some() {
+        return Some(State::Recovering(Symptom::Backlog));
+    }
+    Some(State::Backlogged)
+}
+
+/// Returns a failure detector's ongoing mistake, if the protocol has no leader.
+fn detector_mistake<'a>(run: &Assessment<'a>) -> Option<State<'a>> {
+    if run.cluster.leadership != Leadership::None {
+        return None;
+    }
+    ongoing(run, HeadlineGroup::Detector)
+}
+
+/// Judges a failure detector by whether it has noticed a crash, whether or not clients are served.
 fn detection<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
-    let fault = run
-        .active_fault()
-        .filter(|it| run.cluster.only_detects && it.effect == FaultEffect::NodesDown)?;
-    let mut crashed = fault.targets.clone();
-    crashed.retain(|node| run.cluster.crashed.contains(node));
+    let fault = run.active_fault()?;
+    if !run.cluster.is_failure_detector || fault.effect != FaultEffect::NodesDown {
+        return None;
+    }
+    let crashed = run.cluster.crashed_among(&fault.targets);
     if crashed.is_empty() {
         return None;
     }
@@ -277,40 +332,51 @@ fn new_fault<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     if fault.notices.iter().any(|notice| notice.sign == Some(Sign::HoldsEvidence)) {
         return Some(State::Exposed);
     }
-    let requests = &run.current.requests;
-    let is_served = requests.last_served.is_some_and(|at| at > fault.began() + TOLERATED_AFTER);
-    let is_proven = match fault.stage {
+
+    // A latent (`Dormant`) fault only has to last. One that has acted counts as tolerated only once
+    // a request has been served well after it began.
+    let last_served = run.current.requests.last_served;
+    let has_lasted_long_enough = match fault.status {
         FaultStatus::Dormant => run.ago(fault.fault.at) > TOLERATED_AFTER,
-        _ => is_served,
+        _ => last_served.is_some_and(|at| at > fault.began() + TOLERATED_AFTER),
     };
-    let has_failed_over = has_failed_over(run, fault);
-    (!is_proven && !has_failed_over && run.failure().is_none()).then_some(State::Injected)
+    if has_lasted_long_enough || has_failed_over(run, fault) || run.failure().is_some() {
+        return None;
+    }
+    Some(State::Injected)
 }
 
+/// Returns the state of a run in which nothing is failing now.
 fn serving<'a>(run: &Assessment<'a>) -> State<'a> {
     let cluster = &run.cluster;
-    let is_false_death = |finding: &Finding| finding.grade == Severity::Breach;
-    let errors = || run.current.errors.iter();
-    let is_lagging = |it: &&Finding| properties::is(it, &[&lagging_replica::KIND]);
-    let lagging = errors().filter(|it| !it.is_over).filter_map(Error::finding).find(is_lagging);
+    // Only a gossip protocol has a newest update. Once there is one, its spread is the state.
     if cluster.newest_update.is_some_and(|version| version > 0) {
-        return if cluster.informed < cluster.running {
-            State::Spreading
-        } else {
-            State::Converged
-        };
+        let is_spreading = cluster.informed < cluster.running;
+        return if is_spreading { State::Spreading } else { State::Converged };
     }
-    if run.failure().is_some() || errors().filter_map(Error::finding).any(is_false_death) {
+
+    // An invariant can be violated without a failure, as when a live node is declared dead.
+    let has_violated_invariant =
+        run.error_findings().any(|finding| finding.grade == Severity::Breach);
+    if run.failure().is_some() || has_violated_invariant {
         return State::Recovered;
     }
+
     match run.active_fault() {
-        Some(fault) if fault.stage == FaultStatus::Dormant => State::Latent,
+        Some(fault) if fault.status == FaultStatus::Dormant => State::Latent,
         Some(fault) if has_failed_over(run, fault) => State::Failover,
         Some(_) => State::Tolerated,
-        None => lagging.map_or(State::Healthy, State::Lagging),
+        None => lagging_replica(run).map_or(State::Healthy, State::Lagging),
     }
 }
 
-fn has_failed_over(run: &Assessment<'_>, fault: &super::AssessedFault) -> bool {
+fn lagging_replica<'a>(run: &Assessment<'a>) -> Option<&'a Finding> {
+    let errors = run.current.errors.iter().filter(|error| !error.is_over);
+    errors
+        .filter_map(Error::finding)
+        .find(|finding| properties::is(finding, &[&lagging_replica::KIND]))
+}
+
+fn has_failed_over(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
     fault.failover.is_some() && fault.has_hit_leader && run.cluster.has_stable_leader(run.session)
 }

@@ -38,11 +38,12 @@ pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-fn decode_utf16(name: &str, bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Report> {
-    let (pairs, left) = bytes.as_chunks::<2>();
-    let units = pairs.iter().map(|pair| unit(*pair));
+fn decode_utf16(name: &str, bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Result<String, Report> {
+    let (pairs, odd_byte) = bytes.as_chunks::<2>();
+    let units = pairs.iter().map(|pair| to_unit(*pair));
+    // Decoding stops at the first invalid unit, which is where the error will point.
     let text: String = char::decode_utf16(units).map_while(Result::ok).collect();
-    if left.is_empty() && text.encode_utf16().count() == pairs.len() {
+    if odd_byte.is_empty() && text.encode_utf16().count() == pairs.len() {
         return Ok(text);
     }
     let mut wording = Wording::new("the file isn't valid UTF-16", "UTF-8");

@@ -5,57 +5,68 @@
 
 use crate::protocols::mesh::renamed_fields;
 
-/// The owner's name in serde, the current name and the former name.
-type Renamed = (&'static str, &'static str, &'static str);
+/// A field or enum variant that has been renamed.
+struct Renamed {
+    /// The serde name of the struct or enum.
+    owner: &'static str,
+    current: &'static str,
+    former: &'static str,
+}
 
 const IN_SCENARIOS: [Renamed; 9] = [
-    ("DiskSpec", "durability", "mood"),
-    ("Register", "routing", "pick"),
-    ("Pick", "Sticky", "Favourite"),
-    ("Pick", "RoundRobin", "InTurn"),
-    ("VersionsSpec", "RoundRobin", "InTurn"),
-    ("Lie", "kind", "says"),
-    ("LieKind", "Opposite", "Contrary"),
-    ("MonitorSpec", "interval", "every"),
-    ("MonitorSpec", "failure_threshold", "misses"),
+    Renamed { owner: "DiskSpec", current: "durability", former: "mood" },
+    Renamed { owner: "Register", current: "routing", former: "pick" },
+    Renamed { owner: "Pick", current: "Sticky", former: "Favourite" },
+    Renamed { owner: "Pick", current: "RoundRobin", former: "InTurn" },
+    Renamed { owner: "VersionsSpec", current: "RoundRobin", former: "InTurn" },
+    Renamed { owner: "Lie", current: "kind", former: "says" },
+    Renamed { owner: "LieKind", current: "Opposite", former: "Contrary" },
+    Renamed { owner: "MonitorSpec", current: "interval", former: "every" },
+    Renamed { owner: "MonitorSpec", current: "failure_threshold", former: "misses" },
 ];
 
 const IN_LESSONS_AND_TALKS: [Renamed; 15] = [
-    ("Lesson", "steps", "beats"),
-    ("Predicate", "NodeState", "Life"),
-    ("Predicate", "Received", "Heard"),
-    ("Predicate", "HealthReported", "Judged"),
-    ("Predicate", "Abandoned", "GaveUp"),
-    ("Predicate", "Diverged", "Parts"),
-    ("Talk", "steps", "beats"),
-    ("Talk", "terms", "words"),
-    ("Beat", "poll", "asks"),
-    ("Beat", "actions", "does"),
-    ("Beat", "caption", "says"),
-    ("Beat", "verdict", "shows"),
-    ("Beat", "duration", "takes"),
-    ("Variant", "actions", "does"),
-    ("Variant", "verdict", "shows"),
+    Renamed { owner: "Lesson", current: "steps", former: "beats" },
+    Renamed { owner: "Predicate", current: "NodeState", former: "Life" },
+    Renamed { owner: "Predicate", current: "Received", former: "Heard" },
+    Renamed { owner: "Predicate", current: "HealthReported", former: "Judged" },
+    Renamed { owner: "Predicate", current: "Abandoned", former: "GaveUp" },
+    Renamed { owner: "Predicate", current: "Diverged", former: "Parts" },
+    Renamed { owner: "Talk", current: "steps", former: "beats" },
+    Renamed { owner: "Talk", current: "terms", former: "words" },
+    Renamed { owner: "Beat", current: "poll", former: "asks" },
+    Renamed { owner: "Beat", current: "actions", former: "does" },
+    Renamed { owner: "Beat", current: "caption", former: "says" },
+    Renamed { owner: "Beat", current: "verdict", former: "shows" },
+    Renamed { owner: "Beat", current: "duration", former: "takes" },
+    Renamed { owner: "Variant", current: "actions", former: "does" },
+    Renamed { owner: "Variant", current: "verdict", former: "shows" },
 ];
 
+/// Returns whether `name` is the former name of a field or variant of the type `owner`.
 pub(crate) fn is_former_name(owner: &str, name: &str) -> bool {
     let mut all = IN_SCENARIOS.iter().chain(&IN_LESSONS_AND_TALKS);
-    renamed_fields::is_former_name(owner, name) || all.any(|it| (it.0, it.2) == (owner, name))
+    renamed_fields::is_former_name(owner, name)
+        || all.any(|renamed| renamed.owner == owner && renamed.former == name)
 }
 
-/// Lists the current names of the scenario fields that were called `former`.
+/// Lists the current names of the scenario fields that were called `former`, including those of a
+/// service graph. There can be several, because different types may share a former name.
 pub(crate) fn current_settings(former: &str) -> impl Iterator<Item = &'static str> {
-    let own = IN_SCENARIOS.iter().filter(move |it| it.2 == former).map(|it| it.1);
-    own.chain(renamed_fields::current_names(former))
+    current_names_in(&IN_SCENARIOS, former).chain(renamed_fields::current_names(former))
 }
 
-/// Returns the current name of a scenario's field that is not part of a service graph.
+/// Translates the name of a scenario field to its current one: `mood` to `durability`. Returns
+/// `name` itself if it was never renamed. The fields of service graphs are not translated.
 pub(crate) fn current_field(name: &str) -> &str {
-    IN_SCENARIOS.iter().find(|renamed| renamed.2 == name).map_or(name, |renamed| renamed.1)
+    current_names_in(&IN_SCENARIOS, name).next().unwrap_or(name)
 }
 
-/// Like [`current_settings`], for every kind of file.
+/// Like [`current_settings`], but also covers the fields of lesson and talk files.
 pub(crate) fn current_names(former: &str) -> impl Iterator<Item = &'static str> {
-    let own = IN_LESSONS_AND_TALKS.iter().filter(move |it| it.2 == former).map(|it| it.1);
-    own.chain(current_settings(former))
+    current_names_in(&IN_LESSONS_AND_TALKS, former).chain(current_settings(former))
+}
+
+fn current_names_in(table: &'static [Renamed], former: &str) -> impl Iterator<Item = &'static str> {
+    table.iter().filter(move |renamed| renamed.former == former).map(|renamed| renamed.current)
 }

@@ -2,6 +2,14 @@
 //!
 //! Scenarios, lessons and replays are all parsed here. Parsing stops at the first error and never
 //! panics, whatever the input.
+//!
+//! An error takes one of these forms, and each ends as a `Report` that quotes the file:
+//!
+//! - A `Diagnostic` is a parse error. It has a byte range in the text.
+//! - A `Problem` is an invalid value, found after parsing. It has a path such as `network.loss`.
+//! - A `Wording` is only the text of an error: the message, what was expected, and advice.
+//!
+//! Throughout, the parameter `name` is the file's name, and `text` is its content.
 
 mod autocorrect_ron;
 pub mod encoding;
@@ -19,7 +27,9 @@ use autocorrect_ron::LenientParser;
 use ron::extensions::Extensions;
 use serde::de::DeserializeOwned;
 use source_map::Step;
-use translate_ron_errors::{Wording, word};
+use translate_ron_errors::Wording;
+
+use crate::protocols::mesh::renamed_fields;
 
 /// Maximum file size in bytes, far above that of any hand-written file.
 pub const FILE_BYTES_MAX: usize = 1 << 20;
@@ -53,6 +63,12 @@ impl fmt::Display for Report {
 }
 
 impl std::error::Error for Report {}
+
+/// A parse error, located by its byte range in the file.
+struct Diagnostic {
+    range: Range<usize>,
+    wording: Wording,
+}
 
 /// A validation error in a parsed value, located by its path in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,9 +125,8 @@ impl Problem {
 pub fn read_text<'a>(name: &str, bytes: &'a [u8]) -> Result<&'a str, Report> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
     std::str::from_utf8(bytes).map_err(|error| {
-        let good = bytes.get(..error.valid_up_to()).unwrap_or_default();
-        let good = String::from_utf8_lossy(good);
-        let bad = bytes.get(error.valid_up_to()).copied().unwrap_or_default();
+        let valid_prefix = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
+        let invalid_byte = bytes.get(error.valid_up_to()).copied().unwrap_or_default();
         let message = match bytes {
             [b'P', b'K', 3, 4, ..] => "this file is an office document or a zip archive",
             [b'%', b'P', b'D', b'F', ..] => "this file is a PDF",
@@ -119,14 +134,15 @@ pub fn read_text<'a>(name: &str, bytes: &'a [u8]) -> Result<&'a str, Report> {
         };
         let mut wording = Wording::new(message, "UTF-8");
         wording.help = Some(encoding::SAVE_AS_UTF8.to_owned());
-        let mut report = report(name, &good, good.len()..good.len(), &wording);
-        report.found = format!("byte 0x{bad:02x}").into();
+        let mut report =
+            report(name, &valid_prefix, valid_prefix.len()..valid_prefix.len(), &wording);
+        report.found = format!("byte 0x{invalid_byte:02x}").into();
         report
     })
 }
 
 /// Parses a value from RON. Newtype variants need no second pair of parentheses, and optional
-/// values need no `Some`. Unambiguous mistakes are corrected; see the `lenient` module.
+/// values need no `Some`. Unambiguous mistakes are corrected; see the `autocorrect_ron` module.
 ///
 /// # Errors
 /// Fails if the text is not a valid `T`, reporting the location and what was expected.
@@ -147,57 +163,66 @@ pub(super) fn read_part<T: DeserializeOwned>(
     }
     if let Some(range) = source_map::too_deep(text) {
         let expected = format!("at most {} levels of nesting", source_map::DEPTH_MAX);
-        return Err(report(
-            name,
-            text,
-            range,
-            &Wording::new("this is nested too deeply", expected),
-        ));
+        let wording = Wording::new("this is nested too deeply", expected);
+        return Err(report(name, text, range, &wording));
     }
+
     // Try strict parsing first. Most files are valid RON, and the lenient parser's corrections must
     // never change the meaning of a valid file.
     if let Ok(value) = options().from_str(part) {
         return Ok(value);
     }
+
+    // The lenient parser corrects only the value, so first rule out a missing value or a bad
+    // header.
     if source_map::tokens(text).next().is_none() {
         let wording = Wording::new("the file is empty", "a value; `faultlab new` writes examples");
         return Err(report(name, text, 0..0, &wording));
     }
     check_header(name, text)?;
-    LenientParser::new(part).read().map_err(|failure| {
-        let (range, mut wording) = other_formats::diagnose(text).unwrap_or(failure);
-        wording.help = value_hint(text, range.start).map(str::to_owned).or(wording.help);
-        report(name, text, range, &wording)
-    })
+    let failure = match LenientParser::new(part).read() {
+        Ok(value) => return Ok(value),
+        Err(failure) => failure,
+    };
+
+    // If the file is in another format, such as JSON, report that instead of the syntax error.
+    let Diagnostic { range, mut wording } = other_formats::diagnose(text).unwrap_or(failure);
+    if let Some(hint) = value_hint(text, range.start) {
+        wording.help = Some(hint.to_owned());
+    }
+    Err(report(name, text, range, &wording))
 }
 
-/// Returns advice for the invalid value that starts at the byte `at`, by the name of its field.
-fn value_hint(text: &str, at: usize) -> Option<&'static str> {
-    let (before, value) = text.split_at_checked(at)?;
-    let before = before.trim_end().strip_suffix(':')?.trim_end();
-    let field = before.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next()?;
-    crate::protocols::mesh::renamed_fields::value_hint(
-        field,
-        value.split([',', ')']).next()?.trim(),
-    )
+/// Returns advice for the invalid value that starts at `offset`, based on the name of its field.
+fn value_hint(text: &str, offset: usize) -> Option<&'static str> {
+    let (before, after) = text.split_at_checked(offset)?;
+    let before_colon = before.trim_end().strip_suffix(':')?.trim_end();
+    let field = before_colon.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next()?;
+    let value = after.split([',', ')']).next()?.trim();
+    renamed_fields::value_hint(field, value)
 }
 
 /// Checks the attributes before the value, such as `#![enable(implicit_some)]`.
 fn check_header(name: &str, text: &str) -> Result<(), Report> {
     let length = source_map::header_length(text);
-    let next = source_map::header_token_at(text, length);
-    if text[next.start..].starts_with("#![") {
-        return Err(report(name, text, next, &translate_ron_errors::malformed_header()));
+    let next_token = source_map::header_token_at(text, length);
+    let has_unclosed_attribute = text[next_token.start..].starts_with("#![");
+    if has_unclosed_attribute {
+        return Err(report(name, text, next_token, &translate_ron_errors::malformed_header()));
     }
+
+    // Parse the header on its own, in front of the simplest value.
     let header = autocorrect_ron::with_ascii_blanks(&text[..length]);
-    ron::from_str::<()>(&format!("{header}()")).map_err(|error| {
-        let is_name = matches!(error.code, ron::Error::NoSuchExtension(_));
-        let at = if is_name { error.span.start } else { error.span.end };
-        let range = source_map::header_token_at(text, source_map::offset(text, at.line, at.col));
-        let wording =
-            if is_name { word(&error.code) } else { translate_ron_errors::malformed_header() };
-        report(name, text, range, &wording)
-    })
+    let Err(error) = ron::from_str::<()>(&format!("{header}()")) else { return Ok(()) };
+    // Point at an unknown extension itself, and otherwise at the place where parsing stopped.
+    let (position, wording) = match error.code {
+        ron::Error::NoSuchExtension(_) => {
+            (error.span.start, translate_ron_errors::word(&error.code))
+        }
+        _ => (error.span.end, translate_ron_errors::malformed_header()),
+    };
+    let offset = source_map::offset(text, position.line, position.col);
+    Err(report(name, text, source_map::header_token_at(text, offset), &wording))
 }
 
 /// Serializes a value as RON that `read_ron` can parse.
@@ -219,14 +244,19 @@ pub(super) fn options() -> ron::Options {
     ron::Options::default().with_default_extension(extensions())
 }
 
-/// If parsing `text` fails on an unknown field, returns the name of the struct being parsed and the
-/// names of its valid fields.
-pub(super) fn accepted_fields<T: DeserializeOwned>(
-    text: &str,
-) -> Option<(String, &'static [&'static str])> {
+/// The fields that a struct's deserializer accepts.
+#[derive(Default)]
+pub(super) struct AcceptedFields {
+    /// The name of the struct.
+    pub owner: String,
+    pub names: &'static [&'static str],
+}
+
+/// If parsing `text` fails on an unknown field, returns the fields that are valid in its place.
+pub(super) fn accepted_fields<T: DeserializeOwned>(text: &str) -> Option<AcceptedFields> {
     match options().from_str::<T>(text).err()?.code {
         ron::Error::NoSuchStructField { expected, outer, .. } => {
-            Some((outer.unwrap_or_default(), expected))
+            Some(AcceptedFields { owner: outer.unwrap_or_default(), names: expected })
         }
         _ => None,
     }
@@ -235,8 +265,9 @@ pub(super) fn accepted_fields<T: DeserializeOwned>(
 /// Reports that the top-level `Scenario` lacks a required field.
 pub(super) fn missing_field_report(name: &str, text: &str, field: &'static str) -> Report {
     let outer = Some("Scenario".to_owned());
-    let last = source_map::tokens(text).last().map_or(0..0, |token| token.range);
-    report(name, text, last, &word(&ron::Error::MissingStructField { field, outer }))
+    let wording = translate_ron_errors::word(&ron::Error::MissingStructField { field, outer });
+    let last_token = source_map::tokens(text).last().map_or(0..0, |token| token.range);
+    report(name, text, last_token, &wording)
 }
 
 /// Builds the report for an error at a byte range.
@@ -283,18 +314,17 @@ fn render(
     // Render only the offending line, so that the cost does not grow with the file size.
     let line_start = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
     let line_end = text[range.start..].find('\n').map_or(text.len(), |at| range.start + at);
-    let number = text[..line_start].matches('\n').count() + 1;
-    let line = &text[line_start..line_end];
+    let line_number = text[..line_start].matches('\n').count() + 1;
+    let line = replace_control_chars(&text[line_start..line_end]);
+
     // Underline only the start of a long or multi-line range.
-    let end = range.end.min(line_end).min(range.start + MARK_BYTES_MAX);
-    let end = text.floor_char_boundary(end);
+    let end = text.floor_char_boundary(range.end.min(line_end).min(range.start + MARK_BYTES_MAX));
     let label = format!("expected {}", wording.expected);
-    let line = replace_control_chars(line);
-    let mark = range.start - line_start..end - line_start;
-    let mark = AnnotationKind::Primary.span(mark).label(&label);
-    let snippet = Snippet::source(&line).path(name).line_start(number).annotation(mark);
-    let mut group = Group::with_title(level.primary_title(&wording.message));
-    group = group.element(snippet);
+    let underline =
+        AnnotationKind::Primary.span(range.start - line_start..end - line_start).label(&label);
+
+    let snippet = Snippet::source(&line).path(name).line_start(line_number).annotation(underline);
+    let mut group = Group::with_title(level.primary_title(&wording.message)).element(snippet);
     if let Some(help) = &wording.help {
         group = group.element(Level::HELP.message(help));
     }
@@ -311,12 +341,13 @@ fn shorten(text: &str) -> String {
 /// Replaces control characters, which a terminal would interpret. Byte lengths are preserved so
 /// that underlines stay aligned.
 fn replace_control_chars(text: &str) -> String {
-    let show = |c: char| match c {
+    let printable = |c: char| match c {
         c if !c.is_control() => c,
+        // A control character takes one or two bytes, and so do the space and `¤`.
         c if c.len_utf8() == 1 => ' ',
         _ => '¤',
     };
-    text.chars().map(show).collect()
+    text.chars().map(printable).collect()
 }
 
 #[cfg(test)]

@@ -13,23 +13,29 @@ pub fn find<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Option
 /// # Errors
 /// Fails if no protocol matches. The message lists the protocols and suggests the closest name.
 pub fn protocol(typed: &str) -> Result<&'static Entry, String> {
-    // The home screen asks for hundreds of exact names in a frame.
+    // Try an exact match first, because the home screen looks up hundreds of names per frame.
     if let Some(entry) = PROTOCOLS.iter().find(|entry| entry.name == typed) {
         return Ok(entry);
     }
-    let is_meant =
-        |entry: &&Entry| find(typed, entry.also.iter().copied().chain([entry.name])).is_some();
-    PROTOCOLS.iter().copied().find(is_meant).ok_or_else(|| {
-        let names: Vec<&str> = PROTOCOLS.iter().map(|entry| entry.name).collect();
-        let expected = format!("one of {}", names.join(", "));
-        unknown("protocol", typed, &expected, &names)
-    })
+    for entry in PROTOCOLS {
+        let has_alias = entry.also.iter().any(|alias| same_name(alias, typed));
+        if has_alias || same_name(entry.name, typed) {
+            return Ok(entry);
+        }
+    }
+
+    let names: Vec<&str> = PROTOCOLS.iter().map(|entry| entry.name).collect();
+    let expected = format!("one of {}", names.join(", "));
+    Err(unknown("protocol", typed, &expected, &names))
 }
 
 /// Formats an error for an unknown name, with what was expected and the closest of `names`.
-pub fn unknown(what: &str, typed: &str, expected: &str, names: &[&str]) -> String {
-    let meant = did_you_mean(typed, names).map(|meant| format!("\nhelp: {meant}"));
-    format!("there is no {what} `{typed}`; expected {expected}{}", meant.unwrap_or_default())
+pub fn unknown(noun: &str, typed: &str, expected: &str, names: &[&str]) -> String {
+    let message = format!("there is no {noun} `{typed}`; expected {expected}");
+    match did_you_mean(typed, names) {
+        Some(suggestion) => format!("{message}\nhelp: {suggestion}"),
+        None => message,
+    }
 }
 
 #[cfg(test)]

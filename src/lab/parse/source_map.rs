@@ -57,9 +57,11 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token> {
 /// Returns the length of the attributes, such as `#![enable(implicit_some)]`, that precede the
 /// value. An attribute that is never closed does not count.
 pub(super) fn header_length(text: &str) -> usize {
-    let (mut tokens, mut length) = (Tokenizer { text, at: 0 }, 0);
-    while tokens.by_ref().take(3).map(|token| token.kind).eq(['#', '!', '['].map(Kind::Punctuation))
-    {
+    let attribute_start = ['#', '!', '['].map(Kind::Punctuation);
+    let mut tokens = Tokenizer { text, at: 0 };
+    let mut length = 0;
+    while tokens.by_ref().take(3).map(|token| token.kind).eq(attribute_start) {
+        // If `[` or `:` comes before `]`, the attribute was not closed.
         match tokens.find(|token| matches!(token.kind, Kind::Punctuation('[' | ']' | ':'))) {
             Some(Token { kind: Kind::Punctuation(']'), range }) => length = range.end,
             _ => break,
@@ -84,27 +86,26 @@ pub fn token_at(text: &str, offset: usize) -> Range<usize> {
 /// Returns the range of the first bracket that is nested deeper than `DEPTH_MAX`, if any.
 pub fn too_deep(text: &str) -> Option<Range<usize>> {
     let mut depth = 0_usize;
-    let mut deep = tokens(text).filter(|token| match token.kind {
-        Kind::Punctuation('(' | '[' | '{') => {
-            depth += 1;
-            depth > DEPTH_MAX
+    for token in tokens(text) {
+        match token.kind {
+            Kind::Punctuation('(' | '[' | '{') => depth += 1,
+            Kind::Punctuation(')' | ']' | '}') => depth = depth.saturating_sub(1),
+            _ => {}
         }
-        Kind::Punctuation(')' | ']' | '}') => {
-            depth = depth.saturating_sub(1);
-            false
+        if depth > DEPTH_MAX {
+            return Some(token.range);
         }
-        _ => false,
-    });
-    deep.next().map(|token| token.range)
+    }
+    None
 }
 
 /// Returns the byte offset of a line and column, both counted from 1, columns in characters.
 pub fn offset(text: &str, line: usize, column: usize) -> usize {
     let mut start = 0;
-    for (number, row) in text.split_inclusive('\n').enumerate() {
-        if number + 1 == line {
-            let place = row.char_indices().nth(column.saturating_sub(1));
-            return start + place.map_or(row.len(), |(at, _)| at);
+    for (index, row) in text.split_inclusive('\n').enumerate() {
+        if index + 1 == line {
+            let character = row.char_indices().nth(column.saturating_sub(1));
+            return start + character.map_or(row.len(), |(at, _)| at);
         }
         start += row.len();
     }
@@ -122,13 +123,18 @@ pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
 /// Returns the range of the value at `path`, or of its closest ancestor that exists in the text.
 pub fn locate(text: &str, path: &[Step]) -> Range<usize> {
     let tokens: Vec<Token> = tokens(text).collect();
-    let mut finder = PathCursor { text, tokens: &tokens, at: 0 };
-    let mut place = finder.value_head();
+    let mut cursor = PathCursor { text, tokens: &tokens, at: 0 };
+    let mut location = cursor.value_head();
     for step in path {
-        let Some(found) = finder.enter(*step) else { break };
-        place = finder.enter_some().filter(|_| !matches!(step, Step::Entry(_))).unwrap_or(found);
+        let Some(child) = cursor.enter(*step) else { break };
+        let inside_some = cursor.enter_some();
+        location = match step {
+            Step::Field(_) | Step::Item(_) => inside_some.unwrap_or(child),
+            // An entry is located at its key, whatever its value is.
+            Step::Entry(_) => child,
+        };
     }
-    place
+    location
 }
 
 /// Returns whether the top-level value has a field called `name`.
@@ -137,18 +143,45 @@ pub fn has_field(text: &str, name: &'static str) -> bool {
     PathCursor { text, tokens: &tokens, at: 0 }.enter(Step::Field(name)).is_some()
 }
 
-/// Locates the field `name` of the top-level RON value. Returns two byte ranges: the whole field
-/// with its name and trailing comma, and the field's value alone.
-pub(crate) fn locate_field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]> {
+/// The byte ranges of a field in a RON text.
+pub(crate) struct FieldRanges {
+    /// The whole field, with its name and trailing comma.
+    pub field: Range<usize>,
+    pub value: Range<usize>,
+}
+
+/// Locates the field `name` of the top-level RON value.
+pub(crate) fn locate_field(text: &str, name: &'static str) -> Option<FieldRanges> {
     let tokens: Vec<Token> = tokens(text).collect();
-    let mut finder = PathCursor { text, tokens: &tokens, at: 0 };
-    finder.enter(Step::Field(name))?;
-    let (value, after) = (finder.at, finder.skip_value(finder.at));
+    let mut cursor = PathCursor { text, tokens: &tokens, at: 0 };
+    cursor.enter(Step::Field(name))?;
+
     // The field's name and its colon are the two tokens before its value.
-    let (name, colon) = (tokens[value - 2].range.start, tokens[value - 1].range.end);
-    let end = tokens[after - 1].range.end;
-    let comma = tokens.get(after).filter(|token| token.kind == Kind::Punctuation(','));
-    Some([name..comma.map_or(end, |comma| comma.range.end), colon..end])
+    let field_start = tokens[cursor.at - 2].range.start;
+    let value_start = tokens[cursor.at - 1].range.end;
+    let after_value = skip_value(&tokens, cursor.at);
+    let value_end = tokens[after_value - 1].range.end;
+    let field_end = match tokens.get(after_value) {
+        Some(Token { kind: Kind::Punctuation(','), range }) => range.end,
+        _ => value_end,
+    };
+    Some(FieldRanges { field: field_start..field_end, value: value_start..value_end })
+}
+
+/// Returns the index of the first token after the value that starts at the token `start`.
+pub(crate) fn skip_value(tokens: &[Token], start: usize) -> usize {
+    let mut depth = 0_usize;
+    let mut at = start;
+    while let Some(token) = tokens.get(at) {
+        match token.kind {
+            Kind::Punctuation('(' | '[' | '{') => depth += 1,
+            Kind::Punctuation(')' | ']' | '}' | ',') if depth == 0 => break,
+            Kind::Punctuation(')' | ']' | '}') => depth -= 1,
+            _ => {}
+        }
+        at += 1;
+    }
+    at
 }
 
 /// A cursor over the tokens of a RON file. It descends through nested values to find the one that a
@@ -174,45 +207,48 @@ impl PathCursor<'_> {
     /// Moves to a child of the current value and returns its location. Does not move if there is no
     /// such child.
     fn enter(&mut self, step: Step) -> Option<Range<usize>> {
-        let mut at = self.at;
-        if self.kind(at) == Some(Kind::Word) {
-            at += 1;
-        }
-        if !matches!(self.kind(at)?, Kind::Punctuation('(' | '[' | '{')) {
-            return None;
-        }
-        at += 1;
-        let mut number = 0;
-        loop {
-            if matches!(self.kind(at)?, Kind::Punctuation(')' | ']' | '}')) {
-                return None;
-            }
-            let named = matches!(self.kind(at), Some(Kind::Word | Kind::Quoted))
-                && self.kind(at + 1) == Some(Kind::Punctuation(':'));
-            let hit = match step {
-                Step::Field(name) => {
-                    let found = &self.text[self.tokens[at].range.clone()];
-                    let is_it = |name| same_name(found.trim_start_matches(RAW_PREFIX), name);
-                    named && (is_it(name) || former_names::current_names(name).any(is_it))
-                }
-                Step::Item(wanted) => !named && number == wanted,
+        let mut child = self.first_child()?;
+        let mut index = 0;
+        while !matches!(self.kind(child)?, Kind::Punctuation(')' | ']' | '}')) {
+            let has_key = matches!(self.kind(child), Some(Kind::Word | Kind::Quoted))
+                && self.kind(child + 1) == Some(Kind::Punctuation(':'));
+            let value = if has_key { child + 2 } else { child };
+            let is_wanted = match step {
+                Step::Field(name) => has_key && self.is_field_name(child, name),
+                Step::Item(wanted) => !has_key && index == wanted,
                 // Match a map entry by its index, whether or not it has a `key:` part. A file may
                 // write a map of dependencies as a plain list of names.
-                Step::Entry(wanted) => number == wanted,
+                Step::Entry(wanted) => index == wanted,
             };
-            let name = self.tokens[at].range.clone();
-            at += if named { 2 } else { 0 };
-            if hit {
-                self.at = at;
-                let by_name = matches!(step, Step::Entry(_));
-                return Some(if by_name { name } else { self.value_head() });
+            if is_wanted {
+                self.at = value;
+                return Some(match step {
+                    Step::Field(_) | Step::Item(_) => self.value_head(),
+                    Step::Entry(_) => self.tokens[child].range.clone(),
+                });
             }
-            at = self.skip_value(at);
-            number += 1;
-            if self.kind(at) == Some(Kind::Punctuation(',')) {
-                at += 1;
+
+            child = skip_value(self.tokens, value);
+            if self.kind(child) == Some(Kind::Punctuation(',')) {
+                child += 1;
             }
+            index += 1;
         }
+        None
+    }
+
+    /// Returns the index of the token after the current value's opening bracket, if it has one.
+    fn first_child(&self) -> Option<usize> {
+        let has_name = self.kind(self.at) == Some(Kind::Word);
+        let bracket = if has_name { self.at + 1 } else { self.at };
+        matches!(self.kind(bracket)?, Kind::Punctuation('(' | '[' | '{')).then_some(bracket + 1)
+    }
+
+    /// Returns whether the token `at` is `name`, or a name to which that field has been renamed.
+    fn is_field_name(&self, at: usize, name: &str) -> bool {
+        let key = self.text[self.tokens[at].range.clone()].trim_start_matches(RAW_PREFIX);
+        same_name(key, name)
+            || former_names::current_names(name).any(|current| same_name(key, current))
     }
 
     /// If the cursor is at `Some(value)`, moves to `value` and returns its location. The path in a
@@ -220,53 +256,42 @@ impl PathCursor<'_> {
     fn enter_some(&mut self) -> Option<Range<usize>> {
         let is_some = self.text[self.value_head()] == *"Some";
         // In `Some(time: "2ms")`, RON omits the inner struct's own parentheses, so there is no
-        // inner value to enter.
-        (is_some && self.kind(self.at + 3) != Some(Kind::Punctuation(':'))).then_some(())?;
-        self.enter(Step::Item(0))
-    }
-
-    /// Returns the index of the first token after the value that starts at `at`.
-    fn skip_value(&self, mut at: usize) -> usize {
-        let mut depth = 0_usize;
-        loop {
-            match self.kind(at) {
-                None => return at,
-                Some(Kind::Punctuation('(' | '[' | '{')) => depth += 1,
-                Some(Kind::Punctuation(')' | ']' | '}' | ',')) if depth == 0 => return at,
-                Some(Kind::Punctuation(')' | ']' | '}')) => depth -= 1,
-                Some(_) => {}
-            }
-            at += 1;
+        // inner value to enter. The colon then follows three tokens: `Some`, `(` and `time`.
+        let has_fields = self.kind(self.at + 3) == Some(Kind::Punctuation(':'));
+        if !is_some || has_fields {
+            return None;
         }
+        self.enter(Step::Item(0))
     }
 }
 
 /// The tokenizer. It skips comments and whitespace.
 struct Tokenizer<'a> {
     text: &'a str,
+    /// Byte offset of the first character that has not been read.
     at: usize,
 }
 
 impl Tokenizer<'_> {
-    fn rest(&self) -> &str {
+    fn unread(&self) -> &str {
         &self.text[self.at..]
     }
 
     /// Skips whitespace and comments, including nested block comments.
     fn skip_blank(&mut self) {
         loop {
-            let rest = self.rest();
-            let trimmed = rest.trim_start_matches(is_blank);
-            let blank = rest.len() - trimmed.len();
-            let comment = if trimmed.starts_with("//") {
+            let unread = self.unread();
+            let trimmed = unread.trim_start_matches(is_blank);
+            let blank_bytes = unread.len() - trimmed.len();
+            let comment_bytes = if trimmed.starts_with("//") {
                 trimmed.find('\n').unwrap_or(trimmed.len())
             } else if trimmed.starts_with("/*") {
                 comment_length(trimmed)
             } else {
                 0
             };
-            self.at += blank + comment;
-            if blank + comment == 0 {
+            self.at += blank_bytes + comment_bytes;
+            if blank_bytes + comment_bytes == 0 {
                 return;
             }
         }
@@ -278,16 +303,16 @@ impl Iterator for Tokenizer<'_> {
 
     fn next(&mut self) -> Option<Token> {
         self.skip_blank();
-        let rest = self.rest();
-        let first = rest.chars().next()?;
-        let (kind, length) = if let Some(length) = string_length(rest) {
+        let unread = self.unread();
+        let first = unread.chars().next()?;
+        let (kind, length) = if let Some(length) = string_length(unread) {
             (Kind::Quoted, length)
         } else if first.is_alphabetic() || first == '_' {
-            (Kind::Word, word_length(rest))
+            (Kind::Word, word_length(unread))
         } else if first.is_ascii_digit() || matches!(to_ascii(first), '-' | '+' | '.') {
-            let more = &rest[first.len_utf8()..];
-            let more = prefix_length(more, |c| c.is_alphanumeric() || matches!(c, '.' | '_' | '%'));
-            (Kind::Number, first.len_utf8() + more)
+            let in_number = |c: char| c.is_alphanumeric() || matches!(c, '.' | '_' | '%');
+            let after_first = &unread[first.len_utf8()..];
+            (Kind::Number, first.len_utf8() + prefix_length(after_first, in_number))
         } else {
             (Kind::Punctuation(to_ascii(first)), first.len_utf8())
         };
@@ -303,10 +328,10 @@ fn word_length(text: &str) -> usize {
     let in_word = |c: char| c.is_alphanumeric() || c == '_';
     let name = text.strip_prefix(RAW_PREFIX).unwrap_or(text);
     let mut length = text.len() - name.len() + prefix_length(name, in_word);
-    while let Some(more) = text[length..].strip_prefix('-')
-        && more.starts_with(char::is_alphabetic)
+    while let Some(after_hyphen) = text[length..].strip_prefix('-')
+        && after_hyphen.starts_with(char::is_alphabetic)
     {
-        length += 1 + prefix_length(more, in_word);
+        length += 1 + prefix_length(after_hyphen, in_word);
     }
     length
 }
@@ -322,11 +347,13 @@ fn comment_length(text: &str) -> usize {
     let mut depth = 0_usize;
     let mut at = 0;
     while at < text.len() {
-        let rest = &text.as_bytes()[at..];
-        if rest.starts_with(b"/*") {
-            (depth, at) = (depth + 1, at + 2);
-        } else if rest.starts_with(b"*/") {
-            (depth, at) = (depth - 1, at + 2);
+        let unread = &text.as_bytes()[at..];
+        if unread.starts_with(b"/*") {
+            depth += 1;
+            at += 2;
+        } else if unread.starts_with(b"*/") {
+            depth -= 1;
+            at += 2;
             if depth == 0 {
                 return at;
             }
@@ -337,7 +364,8 @@ fn comment_length(text: &str) -> usize {
     text.len()
 }
 
-/// Typographic opening quotes, each with the quotes that can close it.
+/// Typographic opening quotes, each with the quotes that can close it. The usual pairs are, in
+/// order: “a”, ”a”, „a“, «a», »a«, ‘a’, ’a’, ‚a‘ and the full-width double quote.
 const QUOTES: [(char, &[char]); 9] = [
     ('\u{201c}', &['\u{201d}', '"']),
     ('\u{201d}', &['\u{201d}', '"']),
@@ -371,34 +399,40 @@ fn typographic_string_length(text: &str) -> Option<usize> {
     Some(open.len_utf8() + end + last.len_utf8())
 }
 
-/// Returns the length of the string or character literal at the start of `text`, if any. An
-/// unclosed literal extends to the end of its line.
+/// Returns the length of the string or character literal at the start of `text`, if any.
 fn string_length(text: &str) -> Option<usize> {
     if let Some(length) = typographic_string_length(text) {
         return Some(length);
     }
-    let prefix = usize::from(text.starts_with('b'));
-    let body = &text[prefix..];
-    if let Some(raw) = body.strip_prefix('r') {
-        let hashes = prefix_length(raw, |c| c == '#');
-        if raw[hashes..].starts_with('"') {
-            let open = prefix + 1 + hashes + 1;
-            let close = format!("\"{}", &raw[..hashes]);
-            let end = text[open..].find(&close).map(|at| open + at + close.len());
-            return Some(end.unwrap_or(text.len()));
+    // A byte string starts with `b`.
+    let literal = text.strip_prefix('b').unwrap_or(text);
+    let length = raw_string_length(literal).or_else(|| quoted_length(literal))?;
+    Some(text.len() - literal.len() + length)
+}
+
+/// Returns the length of the raw string, such as `r#"a"#`, at the start of `text`, if any. An
+/// unclosed one extends to the end of the text.
+fn raw_string_length(text: &str) -> Option<usize> {
+    let after_r = text.strip_prefix('r')?;
+    let (hashes, quoted) = after_r.split_at(prefix_length(after_r, |c| c == '#'));
+    let body = quoted.strip_prefix('"')?;
+    let terminator = format!("\"{hashes}");
+    let after_string = body.split_once(&terminator).map_or("", |(_, after)| after);
+    Some(text.len() - after_string.len())
+}
+
+/// Returns the length of the literal in ASCII quotes at the start of `text`, if any. An unclosed
+/// one extends to the end of its line.
+fn quoted_length(text: &str) -> Option<usize> {
+    let quote = text.chars().next().filter(|c| matches!(c, '"' | '\''))?;
+    let mut is_escaped = false;
+    for (at, c) in text.char_indices().skip(1) {
+        if c == quote && !is_escaped {
+            return Some(at + 1);
         }
+        is_escaped = c == '\\' && !is_escaped;
     }
-    let quote = body.chars().next().filter(|c| matches!(c, '"' | '\''))?;
-    let mut escaped = false;
-    for (at, c) in body.char_indices().skip(1) {
-        match c {
-            _ if escaped => escaped = false,
-            '\\' => escaped = true,
-            c if c == quote => return Some(prefix + at + 1),
-            _ => {}
-        }
-    }
-    Some(prefix + prefix_length(body, |c| c != '\n'))
+    Some(prefix_length(text, |c| c != '\n'))
 }
 
 #[cfg(test)]

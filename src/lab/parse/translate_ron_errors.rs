@@ -1,7 +1,12 @@
 //! Translates RON deserializer errors into user-facing messages.
+//!
+//! `word` is the entry point. The module also has the helpers that other error messages use to
+//! compare, list and suggest names. Messages call an enum variant a *choice*. The *owner* of a
+//! field or variant is its struct or enum.
 
 use ron::Error;
 
+use super::former_names;
 use crate::english;
 use crate::protocols::mesh::renamed_fields;
 use crate::sim::Address;
@@ -60,22 +65,14 @@ pub fn word(error: &Error) -> Wording {
         }
         Error::NoSuchExtension(found) => unknown_name("RON extension", found, None, &EXTENSIONS),
         Error::MissingStructField { field, outer } => {
-            let place = outer.as_deref().map_or("this".into(), quoted_type_name);
-            Wording::new(format!("{place} is missing the field `{field}`"), format!("`{field}: …`"))
+            let owner = outer.as_deref().map_or("this".into(), quoted_type_name);
+            Wording::new(format!("{owner} is missing the field `{field}`"), format!("`{field}: …`"))
         }
         Error::DuplicateStructField { field, .. } => {
             Wording::new(format!("the field `{field}` is given twice"), "each field once")
         }
         Error::ExpectedDifferentStructName { expected, found } => {
-            let known = quoted_type_name(expected);
-            if known == format!("`{expected}`") {
-                return Wording::new(format!("`{found}` is not {known}"), known);
-            }
-            let without = match *expected {
-                "PlannedFault" => "`(id: …, at: …, fault: …)`",
-                _ => "`(` and the fields, without a name",
-            };
-            Wording::new(format!("`{found}` isn't allowed before the fields of {known}"), without)
+            wrong_struct_name(found, expected)
         }
         Error::InvalidValueForType { expected, found } => {
             Wording::new(format!("unexpected {found}"), expected.clone())
@@ -140,25 +137,54 @@ fn syntax_diagnostic(error: &Error) -> Wording {
     Wording::new(message, expected)
 }
 
-fn unknown_name(what: &str, found: &str, outer: Option<&str>, known: &[&str]) -> Wording {
-    let place = outer.map_or(String::new(), |outer| format!(" of {}", quoted_type_name(outer)));
+/// Describes the name `found` in front of the fields of a struct of the type `rust_type`.
+fn wrong_struct_name(found: &str, rust_type: &str) -> Wording {
+    let shown_name = quoted_type_name(rust_type);
+    if type_name(rust_type) == rust_type {
+        return Wording::new(format!("`{found}` is not {shown_name}"), shown_name);
+    }
+    // Messages use another name for this type, so advise leaving the name out.
+    let expected = match rust_type {
+        "PlannedFault" => "`(id: …, at: …, fault: …)`",
+        _ => "`(` and the fields, without a name",
+    };
+    Wording::new(format!("`{found}` isn't allowed before the fields of {shown_name}"), expected)
+}
+
+/// Describes a name that is not among the `known` fields or variants of the type `owner`.
+fn unknown_name(noun: &str, found: &str, owner: Option<&str>, known: &[&str]) -> Wording {
+    let mut known = known.to_vec();
     // List `what_if` among the valid fields: a scenario file accepts it, although it is not a field
     // of `Scenario`.
-    let beside: &[&str] = if outer == Some("Scenario") { &["what_if"] } else { &[] };
-    let mut known = [known, beside].concat();
-    known.retain(|field| {
-        !outer.is_some_and(|outer| super::former_names::is_former_name(outer, field))
-    });
-    let known = &known[..];
-    let mut wording = Wording::new(format!("`{found}` isn't {}{place}", a(what)), one_of(known));
-    let elsewhere = outer.filter(|outer| *outer == "Mechanism");
-    let elsewhere = elsewhere.and_then(|_| mechanism_hint(found));
-    let elsewhere =
-        elsewhere.or_else(|| renamed_fields::foreign_field_hint(outer?, found)).map(str::to_owned);
-    let node = outer.filter(|outer| *outer == "Target" && found.parse::<Address>().is_ok());
-    let node = node.map(|_| format!("write `Node(\"{found}\")`"));
-    wording.help = elsewhere.or(node).or_else(|| did_you_mean(found, known));
-    wording
+    if owner == Some("Scenario") {
+        known.push("what_if");
+    }
+    if let Some(owner) = owner {
+        known.retain(|name| !former_names::is_former_name(owner, name));
+    }
+
+    let of_owner = owner.map_or(String::new(), |owner| format!(" of {}", quoted_type_name(owner)));
+    let message = format!("`{found}` isn't {}{of_owner}", a(noun));
+    let hint = owner.and_then(|owner| unknown_name_hint(owner, found));
+    Wording {
+        message,
+        expected: one_of(&known),
+        help: hint.or_else(|| did_you_mean(found, &known)),
+    }
+}
+
+/// Returns advice for a name that is not a typo, but is in the wrong place or notation.
+fn unknown_name_hint(owner: &str, found: &str) -> Option<String> {
+    if owner == "Mechanism"
+        && let Some(hint) = mechanism_hint(found)
+    {
+        return Some(hint.to_owned());
+    }
+    if let Some(hint) = renamed_fields::foreign_field_hint(owner, found) {
+        return Some(hint.to_owned());
+    }
+    let is_bare_address = owner == "Target" && found.parse::<Address>().is_ok();
+    is_bare_address.then(|| format!("write `Node(\"{found}\")`"))
 }
 
 /// Prefixes a noun with its indefinite article: `a field`, `an event`.
@@ -169,13 +195,13 @@ pub fn a(noun: &str) -> String {
 
 /// Converts the name of a Rust type to the name that error messages show, such as `Raft` for
 /// `RaftSpec`.
-pub(super) fn type_name(of_type: &str) -> &str {
-    let plain = of_type.strip_suffix("Spec").unwrap_or(of_type);
+pub(super) fn type_name(rust_type: &str) -> &str {
+    let plain = rust_type.strip_suffix("Spec").unwrap_or(rust_type);
     if plain == "PlannedFault" { "Fault" } else { renamed_fields::display_name(plain) }
 }
 
-fn quoted_type_name(of_type: &str) -> String {
-    format!("`{}`", type_name(of_type))
+fn quoted_type_name(rust_type: &str) -> String {
+    format!("`{}`", type_name(rust_type))
 }
 
 /// Returns whether two names are equal, ignoring case and separators: `crash-recovery` matches
@@ -212,12 +238,15 @@ fn closest_name<'a>(found: &str, known: &[&'a str]) -> Option<&'a str> {
     let found = found.to_lowercase();
     let distances =
         known.iter().map(|name| (strsim::osa_distance(&found, &name.to_lowercase()), *name));
-    let (changes, name) = distances.min()?;
-    (changes * 3 <= name.chars().count().max(3)).then_some(name)
+    let (distance, name) = distances.min()?;
+    // Count a shorter name as three characters long, so that it too allows one edit.
+    (distance * 3 <= name.chars().count().max(3)).then_some(name)
 }
 
 /// Returns a hint for an invalid name in a scenario's `mechanisms` list. The hint gives the
 /// mechanism's correct name, or the field in which it is configured instead.
+///
+/// A *switch* is a feature toggle that can change during a run.
 pub(crate) fn mechanism_hint(name: &str) -> Option<&'static str> {
     let plain: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
     Some(match plain.to_ascii_lowercase().as_str() {

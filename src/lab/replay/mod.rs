@@ -4,6 +4,17 @@
 //! events: the run is simulated again, and a digest verifies that it is identical. A built-in
 //! scenario is stored as its name and a content hash; any other is stored in full. Only the current
 //! branch is saved.
+//!
+//! A *session* is an interactive run, which the user can rewind. A *move* is one simulation step.
+//! The *frontier* is the furthest point simulated, and the *position* is the point on screen:
+//!
+//! ```text
+//! start -------------- position -------------- frontier
+//!                      (`moves`)               (`reached`)
+//! ```
+//!
+//! Acting after a rewind starts a new *branch* of the run. A *digest* is a hash of the run so far.
+//! A *sentence* is a command of the script language, from a script or typed by the user.
 
 pub(crate) mod other_engine_version;
 pub mod token;
@@ -90,10 +101,12 @@ impl Serialize for Digest {
 impl<'de> Deserialize<'de> for Digest {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Digest, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let digits = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let digest = u64::from_str_radix(&text, 16).ok().filter(|_| digits).map(Digest);
-        let wrong = || format!("`{text}` isn't a digest; expected 16 hexadecimal digits");
-        digest.ok_or_else(|| serde::de::Error::custom(wrong()))
+        let is_well_formed = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        if is_well_formed && let Ok(hash) = u64::from_str_radix(&text, 16) {
+            return Ok(Digest(hash));
+        }
+        let message = format!("`{text}` isn't a digest; expected 16 hexadecimal digits");
+        Err(serde::de::Error::custom(message))
     }
 }
 
@@ -150,7 +163,7 @@ impl fmt::Display for ReplayError {
                 "the scenario `{name}` has changed since the replay was recorded; expected the \
                  original"
             ),
-            ReplayError::Nonsense(what) => write!(f, "the replay is invalid: {what}"),
+            ReplayError::Nonsense(reason) => write!(f, "the replay is invalid: {reason}"),
             ReplayError::NotDeterministic { moves, kept, found } => write!(
                 f,
                 "the replay diverged at event {moves}: the digest is {found}, but {kept} was \
@@ -176,26 +189,24 @@ impl From<BadToken> for ReplayError {
 impl Source {
     /// Chooses how to store a scenario: by name if it is built in, otherwise in full.
     pub fn of(scenario: &Scenario) -> Source {
-        // Find the built-in scenario that equals `scenario`. Parse a built-in file only if it
-        // contains the same title, to avoid parsing them all.
-        let same = |(name, text): &&(&str, &str)| {
-            text.contains(&scenario.title)
-                && read_scenario(name, text).is_ok_and(|known| known == *scenario)
-        };
-        match builtin::SCENARIOS.iter().find(same) {
-            Some((name, _)) => {
-                Source::Embedded { name: (*name).to_owned(), hash: hash(name, scenario) }
+        for &(name, text) in builtin::SCENARIOS {
+            // Parse a built-in file only if it contains the same title, to avoid parsing them all.
+            if text.contains(&scenario.title)
+                && read_scenario(name, text).is_ok_and(|built_in| built_in == *scenario)
+            {
+                return Source::Embedded { name: name.to_owned(), hash: hash(name, scenario) };
             }
-            None => Source::Whole(Box::new(scenario.clone())),
         }
+        Source::Whole(Box::new(scenario.clone()))
     }
 
-    /// Like `of`, but keeps the name of a built-in scenario that runs by former rules, because
-    /// homework is recognised by it.
+    /// Like `of`, but also stores a built-in scenario by name if it runs as in an earlier release
+    /// (see `former_rules`), because homework is recognised by that name.
     fn of_session(session: &Session) -> Source {
         let scenario = session.scenario();
         if !former_rules::dropped_rules(scenario).is_empty()
-            && let named @ Source::Embedded { .. } = Source::of(&former_rules::removed(scenario))
+            && let named @ Source::Embedded { .. } =
+                Source::of(&former_rules::with_current_rules(scenario))
         {
             return named;
         }
@@ -212,12 +223,10 @@ impl Source {
                 find_version_by_hash(name, *hash, builtin::SCENARIOS.iter().chain(builtin::FORMER))
             }
             Source::Whole(scenario) => {
-                scenario.check().map_err(|problem| {
-                    let text = scenario.to_ron();
-                    ReplayError::Unreadable(Box::new(
-                        problem.report("the replay's scenario", &text),
-                    ))
-                })?;
+                if let Err(problem) = scenario.check() {
+                    let report = problem.report("the replay's scenario", &scenario.to_ron());
+                    return Err(ReplayError::Unreadable(Box::new(report)));
+                }
                 Ok((**scenario).clone())
             }
         }
@@ -228,14 +237,15 @@ impl Source {
 /// hash.
 fn find_version_by_hash<'a>(
     name: &str,
-    kept: Digest,
+    recorded_hash: Digest,
     versions: impl Iterator<Item = &'a (&'a str, &'a str)>,
 ) -> Result<Scenario, ReplayError> {
+    // The scenario is unknown if no version has this name, and has changed if none has this hash.
     let mut error = ReplayError::UnknownScenario(name.to_owned());
     for (_, text) in versions.filter(|(known, _)| *known == name) {
-        let scenario =
-            read_scenario(name, text).map_err(|e| ReplayError::Unreadable(Box::new(e)))?;
-        if hash(name, &scenario) == kept {
+        let scenario = read_scenario(name, text)
+            .map_err(|report| ReplayError::Unreadable(Box::new(report)))?;
+        if hash(name, &scenario) == recorded_hash {
             return Ok(scenario);
         }
         error = ReplayError::ChangedScenario(name.to_owned());
@@ -293,11 +303,9 @@ impl Replay {
 
     /// Encodes the replay as a token.
     pub fn to_token(&self) -> String {
+        let version = if self.version == SCRIPTED_VERSION { SCRIPTED_VERSION } else { VERSION };
         let compact = options().to_string(self as &dyn erased_serde::Serialize);
-        token::wrap_as(
-            if self.version == SCRIPTED_VERSION { SCRIPTED_VERSION } else { VERSION },
-            compact.expect("a replay is plain data").as_bytes(),
-        )
+        token::wrap_as(version, compact.expect("a replay is plain data").as_bytes())
     }
 
     /// Decodes a replay from a token.
@@ -314,38 +322,46 @@ impl Replay {
         if ![VERSION, SCRIPTED_VERSION].contains(&self.version) {
             return Err(ReplayError::OtherVersion(self.version));
         }
-        let nonsense = |what: String| Err(ReplayError::Nonsense(what));
+        self.check_limits().map_err(ReplayError::Nonsense)?;
+        let scenario = self.scenario.scenario()?;
+        self.check_commands(&scenario).map_err(ReplayError::Nonsense)
+    }
+
+    fn check_limits(&self) -> Result<(), String> {
         if self.reached > MOVES_MAX {
-            return nonsense(format!("{} events; expected at most {MOVES_MAX}", self.reached));
+            return Err(format!("{} events; expected at most {MOVES_MAX}", self.reached));
         }
         if self.moves > self.reached {
-            return nonsense(format!(
+            return Err(format!(
                 "its position, event {}, is past its end, event {}",
                 self.moves, self.reached
             ));
         }
         if self.acts.len() > ACTS_MAX {
-            return nonsense(format!(
-                "{} user actions; expected at most {ACTS_MAX}",
-                self.acts.len()
-            ));
+            return Err(format!("{} user actions; expected at most {ACTS_MAX}", self.acts.len()));
         }
-        let scenario = self.scenario.scenario()?;
-        let mut last = Instant::ZERO;
+        Ok(())
+    }
+
+    /// Checks that the user's commands are in time order, and are valid in `scenario`.
+    fn check_commands(&self, scenario: &Scenario) -> Result<(), String> {
+        let is_custom_protocol = false;
+        let mut previous = Instant::ZERO;
         for (at, command) in &self.acts {
-            if *at <= last || at.0 > Span::LONGEST.0 {
-                return nonsense(format!("an action at {at} follows one at {last}"));
+            if *at <= previous || at.0 > Span::LONGEST.0 {
+                return Err(format!("an action at {at} follows one at {previous}"));
             }
-            last = *at;
-            if let Some(Err(wrong)) =
-                command.sentence().map(|text| script::validate::read(&scenario, text, false))
+            previous = *at;
+
+            if let Some(text) = command.sentence()
+                && let Err(error) = script::validate::read(scenario, text, is_custom_protocol)
             {
-                return nonsense(format!("{}; expected {}", wrong.message, wrong.expected));
+                return Err(format!("{}; expected {}", error.message, error.expected));
             }
             if let RunCommand::Inject { fault, .. } = command
-                && let Err(wrong) = faults::check(fault, scenario.nodes)
+                && let Err(error) = faults::check(fault, scenario.nodes)
             {
-                return nonsense(format!("{}; expected {}", wrong.message, wrong.expected));
+                return Err(format!("{}; expected {}", error.message, error.expected));
             }
         }
         Ok(())
@@ -357,12 +373,22 @@ impl Replay {
     /// Fails if the scenario is unknown or has changed, or if the run diverges.
     pub fn open(&self) -> Result<Session, ReplayError> {
         let scenario = self.scenario.scenario()?;
-        let former = former_rules::scenarios(&scenario);
-        self.verify(scenario).or_else(|error| {
-            former.into_iter().find_map(|scenario| self.verify(scenario).ok()).ok_or(error)
-        })
+        let former_scenarios = former_rules::scenarios(&scenario);
+        let error = match self.verify(scenario) {
+            Ok(session) => return Ok(session),
+            Err(error) => error,
+        };
+        // An earlier release may have recorded the replay, so try the rules of each.
+        for former in former_scenarios {
+            if let Ok(session) = self.verify(former) {
+                return Ok(session);
+            }
+        }
+        Err(error)
     }
 
+    /// Replays the run with this version of its scenario, and fails if it diverges. It simulates up
+    /// to the saved frontier, rewinds to the saved position, and compares the digests there.
     fn verify(&self, scenario: Scenario) -> Result<Session, ReplayError> {
         let mut session = self.apply_commands(scenario, Instant(u64::MAX))?;
         while session.frontier().moves < self.reached {
@@ -371,12 +397,18 @@ impl Replay {
                 return Err(ReplayError::Ended { moves, kept: self.reached });
             }
         }
+
         session.seek(Seek::Moves(self.moves));
-        let (moves, found) = (session.position().moves, Digest(session.digest()));
+        let moves = session.position().moves;
+        let found = Digest(session.digest());
         if moves != self.moves || !session.has_digest(self.digest.0) {
             return Err(ReplayError::NotDeterministic { moves, kept: self.digest, found });
         }
+
+        // The saved time may lie between two steps.
         if self.clock > session.clock() {
+            // Seek within the part that is already simulated. At the frontier, only the clock has
+            // to move, so a limit of one step is enough.
             if session.in_past() {
                 session.seek(Seek::Time(self.clock));
             } else {
@@ -391,7 +423,7 @@ impl Replay {
     /// # Errors
     /// Fails if the scenario is unknown or has changed.
     pub fn play_to(&self, until: Instant) -> Result<Session, ReplayError> {
-        // Only the digest tells by which rules the run was recorded.
+        // Open the replay first, because only its digest shows which release's rules it needs.
         let scenario = match self.open() {
             Ok(recorded) => recorded.scenario().clone(),
             Err(_) => self.scenario.scenario()?,

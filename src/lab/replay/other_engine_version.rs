@@ -61,7 +61,11 @@ impl Replay {
         if self.moves < self.reached {
             // The user rewound before saving the replay. Simulate up to the furthest point they
             // reached, which is saved only as a step count, then rewind to the saved time.
-            while session.frontier().moves < self.reached && session.step() {}
+            while session.frontier().moves < self.reached {
+                if !session.step() {
+                    break;
+                }
+            }
             session.seek(Seek::Time(self.clock));
         }
         Ok(session)

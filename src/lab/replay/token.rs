@@ -4,6 +4,12 @@
 //! A token is decoded from the outside in, and each layer is validated before the next, so any
 //! pasted text gives a clear error.
 //!
+//! The bytes that are encoded in base64url are:
+//!
+//! ```text
+//! | length: 3 bytes | checksum: 4 bytes | deflated data: `length` bytes |
+//! ```
+//!
 //! Non-goals: interpreting the data.
 
 use std::fmt;
@@ -15,9 +21,10 @@ use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use crate::lab::parse::source_map::{is_blank, is_quote};
 use crate::sim::rng::mix;
 
-/// The format version of a token without sentences.
+/// The format version of a token for a run without a script or manual actions.
 pub const VERSION: u32 = 3;
-/// The format version of a run with sentences, which older releases would silently skip.
+/// The format version for a run with a script or manual actions, which older releases would
+/// silently skip.
 pub(crate) const SCRIPTED_VERSION: u32 = 4;
 /// Maximum length of a replay token in characters. It is more than anyone could practically paste.
 pub const TOKEN_CHARS_MAX: usize = 256 * 1024;
@@ -25,9 +32,12 @@ pub const TOKEN_CHARS_MAX: usize = 256 * 1024;
 pub const DATA_BYTES_MAX: usize = 1 << 20;
 
 const PREFIX: &str = "FL";
-/// Size of the token's header: 3 bytes for the length of the deflated data, and 4 for its checksum.
-const HEADER_BYTES: usize = 7;
-/// Number of leading characters of a token that are needed to read its length field.
+/// Size of the header field that holds the length of the deflated data.
+const LENGTH_BYTES: usize = 3;
+/// Size of the token's header: the length field, and 4 bytes for the checksum.
+const HEADER_BYTES: usize = LENGTH_BYTES + 4;
+/// Number of leading characters of a token that are needed to read its length field: four for
+/// `FL3-`, and four that encode the three bytes of the field.
 #[cfg(feature = "terminal")]
 pub(crate) const LENGTH_PREFIX_CHARS: usize = 8;
 /// The deflate compression level. The highest is used, because the data is small and users copy
@@ -83,9 +93,9 @@ impl fmt::Display for BadToken {
                     "the token is {chars} characters long; expected {TOKEN_CHARS_MAX} at most"
                 )
             }
-            BadToken::Character(found, place) => write!(
+            BadToken::Character(found, position) => write!(
                 f,
-                "the token has `{}` at position {place}; expected letters, digits, - and _",
+                "the token has `{}` at position {position}; expected letters, digits, - and _",
                 found.escape_debug()
             ),
             BadToken::Cut => f.write_str("the token is truncated; expected the whole token"),
@@ -105,9 +115,10 @@ impl std::error::Error for BadToken {}
 
 /// Returns whether a text looks like a token, valid or not, rather than a name or a path.
 pub fn is_meant(text: &str) -> bool {
-    let rest = trim_punctuation(text).strip_prefix(PREFIX).unwrap_or("");
-    let version = rest.len() - rest.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-    version > 0 && rest[version..].starts_with('-')
+    let Some(after_prefix) = trim_punctuation(text).strip_prefix(PREFIX) else { return false };
+    let after_version = after_prefix.trim_start_matches(|c: char| c.is_ascii_digit());
+    let has_version = after_version.len() < after_prefix.len();
+    has_version && after_version.starts_with('-')
 }
 
 /// Strips the quotes, brackets and trailing punctuation around a replay token copied from an email
@@ -128,9 +139,9 @@ pub(crate) fn is_token_char(c: char) -> bool {
 /// the first `LENGTH_PREFIX_CHARS` characters of the token.
 #[cfg(feature = "terminal")]
 pub(crate) fn declared_length(start: &str) -> Option<usize> {
-    let (prefix, length) = start.get(..LENGTH_PREFIX_CHARS)?.split_once('-')?;
-    let length = BASE64URL_NOPAD.decode(length.as_bytes()).ok()?;
-    let chars = prefix.len() + 1 + encoded_chars(length.get(..3)?);
+    let (prefix, base64) = start.get(..LENGTH_PREFIX_CHARS)?.split_once('-')?;
+    let header = BASE64URL_NOPAD.decode(base64.as_bytes()).ok()?;
+    let chars = prefix.len() + 1 + encoded_chars(header.get(..LENGTH_BYTES)?);
     (chars <= TOKEN_CHARS_MAX).then_some(chars)
 }
 
@@ -138,6 +149,7 @@ pub(crate) fn declared_length(start: &str) -> Option<usize> {
 /// token's header, as big-endian bytes.
 fn encoded_chars(length: &[u8]) -> usize {
     let length = length.iter().fold(0, |length, byte| length << 8 | usize::from(*byte));
+    // Base64 encodes three bytes in four characters.
     (HEADER_BYTES + length).saturating_mul(4).div_ceil(3)
 }
 
@@ -148,7 +160,8 @@ pub fn wrap(data: &[u8]) -> String {
 
 pub(super) fn wrap_as(version: u32, data: &[u8]) -> String {
     let deflated = compress_to_vec(data, COMPRESSION_LEVEL);
-    let mut bytes = (deflated.len() as u32).to_be_bytes()[1..].to_vec();
+    let length = (deflated.len() as u32).to_be_bytes();
+    let mut bytes = length[length.len() - LENGTH_BYTES..].to_vec();
     bytes.extend(checksum(&deflated).to_be_bytes());
     bytes.extend(deflated);
     format!("{PREFIX}{version}-{}", BASE64URL_NOPAD.encode(&bytes))
@@ -164,41 +177,57 @@ pub fn unwrap(text: &str) -> Result<Vec<u8>, BadToken> {
     }
     let token: String =
         trim_punctuation(text).chars().filter(|c| !is_blank(*c) && *c != MAIL_QUOTE_MARK).collect();
-    if !is_meant(&token) {
-        return Err(BadToken::NoToken(token.chars().take(QUOTED_CHARS_MAX).collect()));
-    }
-    let (version, rest) = token[PREFIX.len()..].split_once('-').unwrap_or_default();
-    if [VERSION, SCRIPTED_VERSION].iter().all(|known| version != known.to_string()) {
-        return Err(BadToken::OtherVersion(version.chars().take(QUOTED_CHARS_MAX).collect()));
-    }
-    let foreign = |(_, c): &(usize, char)| !is_token_char(*c);
-    let before = token.len() - rest.len();
-    if let Some((place, found)) = rest.chars().enumerate().find(foreign) {
-        return Err(BadToken::Character(found, before + place + 1));
-    }
-    // If the base64 text ends in a lone character that encodes no byte, drop it so that the rest
-    // can be decoded. Only a damaged token ends that way, and the length checks below report the
-    // damage.
-    let whole = if rest.len() % 4 == 1 { &rest[..rest.len() - 1] } else { rest };
-    let bytes = decode_leniently(whole);
-    let Some((head, deflated)) = bytes.split_at_checked(HEADER_BYTES) else {
-        return Err(BadToken::Cut);
-    };
-    let chars = encoded_chars(&head[..3]);
-    if rest.len() < chars {
-        return Err(BadToken::Cut);
-    }
-    if rest.len() > chars {
-        return Err(BadToken::Continued);
-    }
-    let strict = BASE64URL_NOPAD.decode(rest.as_bytes()).map_err(|_| BadToken::Checksum)?;
-    if strict != bytes || checksum(deflated).to_be_bytes() != head[3..] {
-        return Err(BadToken::Checksum);
-    }
-    decompress_to_vec_with_limit(deflated, DATA_BYTES_MAX).map_err(|error| match error.status {
+    let deflated = verified_data(base64_part(&token)?)?;
+    decompress_to_vec_with_limit(&deflated, DATA_BYTES_MAX).map_err(|error| match error.status {
         miniz_oxide::inflate::TINFLStatus::HasMoreOutput => BadToken::Bomb,
         _ => BadToken::Broken,
     })
+}
+
+/// Checks a token's prefix, version and characters, and returns the part after `FL3-`.
+fn base64_part(token: &str) -> Result<&str, BadToken> {
+    if !is_meant(token) {
+        return Err(BadToken::NoToken(token.chars().take(QUOTED_CHARS_MAX).collect()));
+    }
+    let (version, base64) = token[PREFIX.len()..].split_once('-').unwrap_or_default();
+    if version != VERSION.to_string() && version != SCRIPTED_VERSION.to_string() {
+        return Err(BadToken::OtherVersion(version.chars().take(QUOTED_CHARS_MAX).collect()));
+    }
+    if let Some((index, invalid)) = base64.chars().enumerate().find(|(_, c)| !is_token_char(*c)) {
+        let prefix_length = token.len() - base64.len();
+        return Err(BadToken::Character(invalid, prefix_length + index + 1));
+    }
+    Ok(base64)
+}
+
+/// Decodes the base64 part of a token, checks it against the length and checksum in its header, and
+/// returns the deflated data.
+fn verified_data(base64: &str) -> Result<Vec<u8>, BadToken> {
+    // If the base64 text ends in a lone character that encodes no byte, drop it so that the rest
+    // can be decoded. Only a damaged token ends that way, and the length checks below report the
+    // damage.
+    let decodable = if base64.len() % 4 == 1 { &base64[..base64.len() - 1] } else { base64 };
+    let bytes = decode_leniently(decodable);
+    let Some((header, deflated)) = bytes.split_at_checked(HEADER_BYTES) else {
+        return Err(BadToken::Cut);
+    };
+    let (length_field, checksum_field) = header.split_at(LENGTH_BYTES);
+
+    let expected_chars = encoded_chars(length_field);
+    if base64.len() < expected_chars {
+        return Err(BadToken::Cut);
+    }
+    if base64.len() > expected_chars {
+        return Err(BadToken::Continued);
+    }
+
+    // The token has the right length. Decode it strictly too, because a changed last character may
+    // alter only unused bits, which the checksum does not cover.
+    let strict_bytes = BASE64URL_NOPAD.decode(base64.as_bytes()).map_err(|_| BadToken::Checksum)?;
+    if strict_bytes != bytes || checksum(deflated).to_be_bytes() != checksum_field {
+        return Err(BadToken::Checksum);
+    }
+    Ok(deflated.to_vec())
 }
 
 /// Decodes base64 without checking the unused bits of the last character. A truncated token then

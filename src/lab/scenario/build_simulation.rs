@@ -1,22 +1,32 @@
-//! Builds the simulated world, the oracles and the input schedule for a scenario.
+//! Builds the three parts of a run from a scenario: the simulated world ([`world`]), the oracles
+//! that check it ([`panel`]), and the schedule of faults and other inputs ([`journal`]).
+//!
+//! A *switch* is a feature toggle that can change during a run, such as `retry` or `checksum`.
+//!
+//! An *oracle* checks one property of a run, such as agreement. A *monitor* is an external health
+//! checker. A *service graph* (`Mesh`) is a set of services that call each other, and takes the
+//! place of a protocol. A *script* is a list of commands that control a run step by step.
 
 use super::resolve_service_graph::Names;
 use super::validate::RUN_MAX;
 use super::{
-    LatencySpec, Mechanism, NetworkSpec, PlannedFault, Scenario, TopologySpec, VersionsSpec,
+    LatencySpec, Mechanism, NetworkSpec, PlaceSpec, Scenario, TopologySpec, VersionsSpec,
     former_rules, resolve_service_graph,
 };
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::scenario::script;
 use crate::mechanisms::setting_id;
+use crate::oracles::errors::repeated_work;
+use crate::oracles::failures::latency_slo;
+use crate::oracles::progress::message_backlog;
 use crate::oracles::state::scenario_facts::ScenarioFacts;
 use crate::oracles::{Bounds, OF_LOAD, OF_MONITORS, OracleSet};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::byzantine_generals::Generals;
 use crate::protocols::gossip::Gossip;
 use crate::protocols::hotstuff::HotStuff;
-use crate::protocols::mesh::Mesh;
+use crate::protocols::mesh::{CACHE_REFRESH, Mesh};
 use crate::protocols::paxos::multi::MultiPaxos;
 use crate::protocols::paxos::single::Paxos;
 use crate::protocols::pbft::Pbft;
@@ -28,7 +38,6 @@ use crate::protocols::swim::Swim;
 use crate::protocols::tendermint::Tendermint;
 use crate::protocols::three_phase_commit::ThreePhaseCommit;
 use crate::protocols::two_phase_commit::TwoPhaseCommit;
-use crate::sim::collections::Sort;
 use crate::sim::kernel::director;
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
 use crate::sim::kernel::faults::disk_writes::{FSYNC, WATCHDOG};
@@ -45,16 +54,21 @@ use crate::workloads::{Actor, Monitor, Probe, RegisterClient, With};
 /// Builds the simulated world for a scenario. The trace records of time zero are written to `sink`.
 pub fn world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<dyn Sim> {
     let mut world = built_in_world(scenario, seed, sink);
+    // The director is the part of the kernel that runs scripts. Give it the names by which a script
+    // may refer to messages.
     director::set_naming(&mut *world, script::message_names::naming(scenario));
     world
 }
 
+/// Builds the world for the built-in protocol that the scenario names.
 fn built_in_world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<dyn Sim> {
     let nodes = scenario.nodes;
+    // Idempotency keys are used only if both the protocol and `mechanisms` enable them.
+    let has_idempotency = scenario.mechanisms.contains(&Mechanism::Idempotency);
     match &scenario.protocol {
         ProtocolSpec::Raft(spec) => {
             let mut spec = spec.clone();
-            spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
+            spec.idempotency &= has_idempotency;
             world_with_workload(Raft { nodes, spec }, scenario, seed, sink)
         }
         ProtocolSpec::Generals(spec) => {
@@ -65,7 +79,7 @@ fn built_in_world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<d
         }
         ProtocolSpec::QuorumStore(spec) => {
             let mut spec = spec.clone();
-            spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
+            spec.idempotency &= has_idempotency;
             world_with_workload(QuorumStore { nodes, spec }, scenario, seed, sink)
         }
         ProtocolSpec::Gossip(spec) => {
@@ -79,7 +93,7 @@ fn built_in_world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<d
         }
         ProtocolSpec::MultiPaxos(spec) => {
             let mut spec = spec.clone();
-            spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
+            spec.idempotency &= has_idempotency;
             world_with_workload(MultiPaxos::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::Tendermint(spec) => {
@@ -90,17 +104,17 @@ fn built_in_world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<d
         }
         ProtocolSpec::TwoPhaseCommit(spec) => {
             let mut spec = spec.clone();
-            spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
+            spec.idempotency &= has_idempotency;
             world_with_workload(TwoPhaseCommit::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::ThreePhaseCommit(spec) => {
             let mut spec = spec.clone();
-            spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
+            spec.idempotency &= has_idempotency;
             world_with_workload(ThreePhaseCommit::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::PrimaryBackup(spec) => {
             let mut spec = spec.clone();
-            spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
+            spec.idempotency &= has_idempotency;
             world_with_workload(PrimaryBackup::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::Pbft(spec) => {
@@ -122,18 +136,18 @@ pub(super) fn world_with_workload<P: Protocol>(
     seed: u64,
     sink: &mut TraceSink,
 ) -> Box<dyn Sim> {
-    let on = |mechanism| scenario.mechanisms.contains(&mechanism);
-    let with = With {
-        retry: on(Mechanism::Retry),
-        budget: on(Mechanism::RetryBudget),
-        breaker: on(Mechanism::CircuitBreaker),
+    let client_mechanisms = With {
+        retry: scenario.mechanisms.contains(&Mechanism::Retry),
+        budget: scenario.mechanisms.contains(&Mechanism::RetryBudget),
+        breaker: scenario.mechanisms.contains(&Mechanism::CircuitBreaker),
     };
-    let clients = scenario.workload.clients(scenario.nodes, protocol.calls(), with);
-    let clients = clients
+    let clients = scenario
+        .workload
+        .clients(scenario.nodes, protocol.calls(), client_mechanisms)
         .into_iter()
-        .map(|client| connect_to_monitors(client, scenario))
-        .map(Actor::Register);
-    world_with_clients(protocol, clients.collect(), scenario, seed, sink)
+        .map(|client| Actor::Register(connect_to_monitors(client, scenario)))
+        .collect();
+    world_with_clients(protocol, clients, scenario, seed, sink)
 }
 
 /// Builds the world for a protocol and the given clients.
@@ -144,35 +158,29 @@ fn world_with_clients<P: Protocol>(
     seed: u64,
     sink: &mut TraceSink,
 ) -> Box<dyn Sim> {
-    let on = |mechanism| scenario.mechanisms.contains(&mechanism);
-    let monitors = scenario.monitors.iter().zip(1..).map(|(spec, number)| {
-        let mechanism = match spec.probe {
-            Probe::Ping => true,
-            Probe::Deep => on(Mechanism::DeepCheck),
-            Probe::Synthetic => on(Mechanism::Synthetic),
-            Probe::Anomaly => on(Mechanism::Anomaly),
-        };
-        let (nodes, clients) = (scenario.nodes, scenario.clients());
-        let mut monitor = Monitor::new(number, *spec, nodes, clients, mechanism);
-        monitor.set_probes_services(P::SERVICES);
-        Actor::Monitor(monitor)
-    });
+    // Nodes start without stored state, unless the script gives them an initial log.
     let mut disks = vec![None; usize::from(scenario.nodes)];
     script::fill_disks(scenario, &mut disks);
-    let later_seed = scenario.is_scripted().then_some(seed);
+
+    // A script always runs with the same seed. The run's seed takes over when the script ends.
+    let is_scripted = scenario.is_scripted();
+    let seed_after_script = is_scripted.then_some(seed);
     let setup = Setup {
         disks,
         clients,
-        monitors: monitors.collect(),
+        monitors: monitors(scenario, P::SERVICES),
         topology: Topology::new(locations_and_versions(scenario)),
         network: network(&scenario.network),
         service: service_model(scenario),
         disk: SimDisk { sync: latency(&scenario.disk.sync), mood: scenario.disk.mood },
         protocol,
-        seed: later_seed.map_or(seed, |_| script::SEED),
+        seed: if is_scripted { script::SEED } else { seed },
     };
+
+    // To reproduce an old replay, leave out the behaviour that its release did not have yet.
     let mut world = World::without_rules(setup, &former_rules::dropped_rules(scenario), sink);
-    director::prepare(&mut world, scenario.protocol.facts().rules, later_seed);
+    director::prepare(&mut world, scenario.protocol.facts().rules, seed_after_script);
+    // Turn the simulator's own safeguards on or off.
     for (mechanism, switch) in [
         (Mechanism::Checksum, CHECKSUM),
         (Mechanism::Scrub, SCRUB),
@@ -183,17 +191,36 @@ fn world_with_clients<P: Protocol>(
     Box::new(world)
 }
 
+/// Creates the scenario's monitors. `probes_services` is set if the nodes are the instances of a
+/// service graph.
+fn monitors(scenario: &Scenario, probes_services: bool) -> Vec<Actor> {
+    let mut monitors = Vec::new();
+    for (spec, number) in scenario.monitors.iter().zip(1..) {
+        let is_probe_enabled = match spec.probe {
+            Probe::Ping => true,
+            Probe::Deep => scenario.mechanisms.contains(&Mechanism::DeepCheck),
+            Probe::Synthetic => scenario.mechanisms.contains(&Mechanism::Synthetic),
+            Probe::Anomaly => scenario.mechanisms.contains(&Mechanism::Anomaly),
+        };
+        let mut monitor =
+            Monitor::new(number, *spec, scenario.nodes, scenario.clients(), is_probe_enabled);
+        monitor.set_probes_services(probes_services);
+        monitors.push(Actor::Monitor(monitor));
+    }
+    monitors
+}
+
 /// Returns the nodes' service times, queue capacity and overload protections.
 fn service_model(scenario: &Scenario) -> Service {
     let Some(spec) = &scenario.service else { return Service::default() };
-    let on = |mechanism| scenario.mechanisms.contains(&mechanism);
+    let is_enabled = |mechanism| scenario.mechanisms.contains(&mechanism);
     Service {
         call: spec.time,
         message: spec.message,
         room: spec.queue as usize,
-        shedding: on(Mechanism::LoadShedding),
-        bulkhead: on(Mechanism::Bulkhead),
-        deadlines: on(Mechanism::Deadlines),
+        shedding: is_enabled(Mechanism::LoadShedding),
+        bulkhead: is_enabled(Mechanism::Bulkhead),
+        deadlines: is_enabled(Mechanism::Deadlines),
         patience: scenario.workload.patience(),
     }
 }
@@ -204,21 +231,26 @@ fn connect_to_monitors(client: RegisterClient, scenario: &Scenario) -> RegisterC
     if scenario.monitors.is_empty() {
         return client;
     }
-    let wants = scenario.monitors.iter().zip(1..).filter(|(spec, _)| spec.probe == Probe::Anomaly);
-    let anomaly_monitors = wants.map(|(_, number)| Address::Monitor(number)).collect();
+    let anomaly_monitors = scenario
+        .monitors
+        .iter()
+        .zip(1..)
+        .filter(|(spec, _)| spec.probe == Probe::Anomaly)
+        .map(|(_, number)| Address::Monitor(number))
+        .collect();
     client.watched(anomaly_monitors, scenario.mechanisms.contains(&Mechanism::Ejection))
 }
 
 /// Creates the oracles that check a scenario.
 pub fn panel(scenario: &Scenario) -> OracleSet {
-    let tolerated = match scenario.protocol {
+    let tolerated_down_nodes = match scenario.protocol {
         // Require these two protocols to make progress only while all nodes are up. With a node
         // down they stay safe, but may commit very little.
         ProtocolSpec::ThreePhaseCommit(_) | ProtocolSpec::PrimaryBackup(_) => 0,
         _ => scenario.bound().down,
     };
     OracleSet::new(&bounds(scenario), scenario.nodes, &judged(scenario))
-        .with_tolerance(tolerated)
+        .with_tolerance(tolerated_down_nodes)
         .with_facts(facts_for_oracles(scenario))
 }
 
@@ -246,58 +278,74 @@ impl Scenario {
 
     /// Returns the latency SLO, if the scenario is checked against one.
     pub(crate) fn slo(&self) -> Option<Span> {
-        let property = crate::oracles::failures::latency_slo::KIND.property;
-        judged(self).contains(&property).then_some(self.bounds.on_time)
+        judged(self).contains(&latency_slo::KIND.property).then_some(self.bounds.on_time)
     }
 }
 
 /// Lists the properties that are checked in a scenario.
 pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
-    let own = scenario.protocol.entry().judged.iter();
-    let load = OF_LOAD.iter().filter(|_| scenario.service.is_some());
-    let monitors = OF_MONITORS.iter().filter(|_| !scenario.monitors.is_empty());
-    let mut parts = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
-    let has_queue = parts.any(|part| part.spec.message_queue.is_some());
-    let delivery = delivery_properties(&scenario.protocol, has_queue);
-    own.chain(load).chain(monitors).copied().chain(delivery).collect()
+    let mut properties = scenario.protocol.entry().judged.to_vec();
+    if scenario.service.is_some() {
+        properties.extend(OF_LOAD);
+    }
+    if !scenario.monitors.is_empty() {
+        properties.extend(OF_MONITORS);
+    }
+    let has_queue = scenario.service_graph().is_some_and(|graph| {
+        graph.parts.iter().any(|service| service.spec.message_queue.is_some())
+    });
+    properties.extend(delivery_properties(&scenario.protocol, has_queue));
+    properties
 }
 
 /// Lists the properties that check for work that is left undone, or done twice.
 pub(crate) fn delivery_properties(protocol: &ProtocolSpec, has_queue: bool) -> Vec<&'static str> {
-    let backlog = has_queue.then_some(crate::oracles::progress::message_backlog::KIND.property);
-    let can_repeat = has_queue || super::ineffective_settings::can_repeat_writes(protocol);
-    let repeats = can_repeat.then_some(crate::oracles::errors::repeated_work::KIND.property);
-    backlog.into_iter().chain(repeats).collect()
+    let mut properties = Vec::new();
+    if has_queue {
+        properties.push(message_backlog::KIND.property);
+    }
+    if has_queue || super::ineffective_settings::can_repeat_writes(protocol) {
+        properties.push(repeated_work::KIND.property);
+    }
+    properties
 }
 
 /// Lists a scenario's scheduled inputs in time order. At the same instant, switches are set before
 /// faults are injected.
 pub fn journal(scenario: &Scenario) -> Vec<TimedInput> {
-    let known = if scenario.switches.is_empty() { Vec::new() } else { switches(scenario) };
-    let switch_changes = scenario.switches.iter().filter_map(|planned| {
-        let switch = *known.iter().find(|known| **known == planned.switch)?;
-        Some(TimedInput { at: Instant(planned.at.0), input: Input::Set { switch, on: planned.on } })
-    });
-    let membership_changes = match &scenario.protocol {
-        ProtocolSpec::Raft(spec) => spec.members.changes().collect(),
-        _ => Vec::new(),
-    };
-    let membership_changes = membership_changes.into_iter().map(|at: Span| TimedInput {
-        at: Instant(at.0),
-        input: Input::Set { switch: NEXT_MEMBERS, on: true },
-    });
-    let faults = scenario.faults.iter().zip(scenario.fault_ids()).map(|(fault, id)| {
-        let heal_after = fault.until.map(|until| until - fault.at);
-        let plan = plan(scenario, &fault.fault, heal_after);
-        TimedInput { at: Instant(fault.at.0), input: Input::Inject(id, plan) }
-    });
-    let mut journal: Vec<TimedInput> = switch_changes
-        .chain(membership_changes)
-        .chain(faults)
-        .chain(script::inputs(scenario))
-        .collect();
-    journal.order_by_key(|placed| placed.at);
-    journal
+    let mut inputs = switch_changes(scenario);
+    if let ProtocolSpec::Raft(spec) = &scenario.protocol {
+        // Each time that `NEXT_MEMBERS` is turned on, Raft moves to its next configuration.
+        for at in spec.members.changes() {
+            let input = Input::Set { switch: NEXT_MEMBERS, on: true };
+            inputs.push(TimedInput { at: Instant(at.0), input });
+        }
+    }
+    for (planned, id) in scenario.faults.iter().zip(scenario.fault_ids()) {
+        let heal_after = planned.until.map(|until| until - planned.at);
+        let input = Input::Inject(id, plan(scenario, &planned.fault, heal_after));
+        inputs.push(TimedInput { at: Instant(planned.at.0), input });
+    }
+    inputs.extend(script::inputs(scenario));
+
+    inputs.sort_by_key(|input| input.at);
+    inputs
+}
+
+/// Converts the scenario's scheduled switch changes to inputs, skipping those that name no switch.
+fn switch_changes(scenario: &Scenario) -> Vec<TimedInput> {
+    if scenario.switches.is_empty() {
+        return Vec::new();
+    }
+    let available = switches(scenario);
+    let mut inputs = Vec::new();
+    for planned in &scenario.switches {
+        if let Some(&switch) = available.iter().find(|name| **name == planned.switch) {
+            let input = Input::Set { switch, on: planned.on };
+            inputs.push(TimedInput { at: Instant(planned.at.0), input });
+        }
+    }
+    inputs
 }
 
 /// Lists the switches (runtime feature toggles) that the scenario's protocol defines, without the
@@ -307,7 +355,8 @@ pub fn own_switches(scenario: &Scenario) -> Vec<&'static str> {
     own_switches_in(&world.scene())
 }
 
-/// Lists the switches of a run that belong to its protocol.
+/// Lists the switches of a run that belong to its protocol. They come before `CHECKSUM`, the first
+/// of the simulator's switches.
 pub(super) fn own_switches_in(scene: &WorldSnapshot) -> Vec<&'static str> {
     let all = scene.switches.iter().map(|(name, _)| *name);
     all.take_while(|name| *name != CHECKSUM).collect()
@@ -320,33 +369,55 @@ pub(super) fn own_switches_in(scene: &WorldSnapshot) -> Vec<&'static str> {
 /// and `inbox_first` needs a paused or slow node. `fsync` is listed only if the scenario sets it.
 pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let world = world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
-    let guarded = |planned: &PlannedFault| {
-        matches!(planned.fault.inner(), FaultSpec::Config { guarded: true, .. })
-    };
-    let guard = scenario.faults.iter().any(guarded).then_some(STAGED_ROLLOUT);
-    let watchdog = hampers_disks(scenario).then_some(WATCHDOG);
-    let known = world.scene().switches.into_iter().map(|(name, _)| name);
-    let mut names: Vec<&str> = known.chain(guard).collect();
+    let mut names: Vec<&str> = world.scene().switches.into_iter().map(|(name, _)| name).collect();
+    if has_staged_rollout(scenario) {
+        names.push(STAGED_ROLLOUT);
+    }
     // If the scenario schedules the `CAPACITY_LIMIT` switch, allow that switch and the overload
     // protections even without a `service` field. Such a scenario is saved from a lab run in which
     // the user injected overload, which turns that switch on.
-    if scenario.has_unlimited_capacity()
-        && scenario.switches.iter().any(|planned| planned.switch == CAPACITY_LIMIT)
-    {
+    if scenario.has_unlimited_capacity() && schedules_switch(scenario, CAPACITY_LIMIT) {
         names.extend([CAPACITY_LIMIT, SHEDDING, BULKHEAD, DEADLINES]);
     }
-    let inbox_first = delays_nodes(scenario).then_some(INBOX_FIRST);
-    let fsync = scenario.switches.iter().any(|it| it.switch == FSYNC).then_some(FSYNC);
-    let has_cache = scenario.service_graph().is_some_and(|it| it.has_cache());
-    let refresh = has_cache.then_some(crate::protocols::mesh::CACHE_REFRESH);
-    let is_named = |rule: &&str| scenario.switches.iter().any(|it| it.switch == *rule);
-    let rules = scenario.protocol.facts().rules.iter().copied().filter(is_named);
-    for name in watchdog.into_iter().chain(rules).chain(inbox_first).chain(fsync).chain(refresh) {
+    for name in conditional_switches(scenario) {
         if !names.contains(&name) {
             names.push(name);
         }
     }
     names
+}
+
+/// Lists the switches that are available only because the scenario sets them, or has something for
+/// them to affect.
+fn conditional_switches(scenario: &Scenario) -> Vec<&'static str> {
+    let mut names = Vec::new();
+    if hampers_disks(scenario) {
+        names.push(WATCHDOG);
+    }
+    let protocol_rules = scenario.protocol.facts().rules.iter().copied();
+    names.extend(protocol_rules.filter(|rule| schedules_switch(scenario, rule)));
+    if delays_nodes(scenario) {
+        names.push(INBOX_FIRST);
+    }
+    if schedules_switch(scenario, FSYNC) {
+        names.push(FSYNC);
+    }
+    if scenario.service_graph().is_some_and(|graph| graph.has_cache()) {
+        names.push(CACHE_REFRESH);
+    }
+    names
+}
+
+fn schedules_switch(scenario: &Scenario, name: &str) -> bool {
+    scenario.switches.iter().any(|planned| planned.switch == name)
+}
+
+/// Returns whether any configuration fault is rolled out in stages.
+fn has_staged_rollout(scenario: &Scenario) -> bool {
+    scenario
+        .faults
+        .iter()
+        .any(|planned| matches!(planned.fault.inner(), FaultSpec::Config { guarded: true, .. }))
 }
 
 /// Returns whether any fault pauses or slows a node, so that its timers can become overdue.
@@ -367,6 +438,8 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
     let mut plan =
         faults::plan(&resolve_service_graph::resolve_targets(scenario, fault), scenario.nodes);
+    // A `Turn` overrides a switch on some nodes. A file may call the switch by its display name, so
+    // convert that name to the id.
     for (_, primitive) in &mut plan.steps {
         if let FaultPrimitive::Turn { switch: Some(switch), .. } = primitive {
             *switch = setting_id(switch).to_owned();
@@ -386,16 +459,17 @@ pub fn bounds(scenario: &Scenario) -> Bounds {
         on_time: scenario.bounds.on_time,
         progress_within: scenario.bounds.progress_within,
         lag: scenario.bounds.lag,
-        backlog: backlog(scenario),
+        backlog: drain_time(scenario),
         epoch: scenario.protocol.entry().words.epoch,
     }
 }
 
 /// Returns the time that queues get to drain before low goodput counts as a metastable failure.
-fn backlog(scenario: &Scenario) -> Span {
+fn drain_time(scenario: &Scenario) -> Span {
     match (&scenario.protocol, &scenario.service) {
         // If nothing sustains the overload, any backlog drains in the end.
         (ProtocolSpec::Mesh(spec), _) if !spec.can_sustain_overload() => RUN_MAX,
+        // Allow for a full queue in which every item takes the longer of the two service times.
         (_, Some(service)) => {
             Span(service.time.max(service.message).0.saturating_mul(u64::from(service.queue)))
         }
@@ -413,7 +487,7 @@ fn latency(spec: &LatencySpec) -> Latency {
 
 impl NetworkSpec {
     /// Returns the longest time that a message usually takes while there is no fault.
-    pub(crate) fn longest_latency(&self) -> crate::sim::Span {
+    pub(crate) fn longest_latency(&self) -> Span {
         let all = [Some(&self.latency), self.cross_zone.as_ref(), self.cross_region.as_ref()];
         all.into_iter().flatten().map(|spec| latency(spec).longest()).max().unwrap_or_default()
     }
@@ -432,63 +506,68 @@ fn network(spec: &NetworkSpec) -> Network {
 
 /// Returns each node's location and software version.
 pub(crate) fn locations_and_versions(scenario: &Scenario) -> Vec<NodeLocation> {
-    let mut places = node_locations(scenario);
+    let mut locations = node_locations(scenario);
     if let Some(versions) = &scenario.versions {
-        for (k, place) in places.iter_mut().enumerate() {
-            version(versions, k).clone_into(&mut place.version);
+        for (index, location) in locations.iter_mut().enumerate() {
+            version(versions, index).clone_into(&mut location.version);
         }
     }
-    places
+    locations
 }
 
-fn version(spec: &VersionsSpec, k: usize) -> &str {
+fn version(spec: &VersionsSpec, node_index: usize) -> &str {
     match spec {
         VersionsSpec::Same(version) => version,
-        VersionsSpec::InTurn(versions) => &versions[k % versions.len()],
-        VersionsSpec::Staggered { new, updated, .. } if k < usize::from(*updated) => new,
+        VersionsSpec::InTurn(versions) => &versions[node_index % versions.len()],
+        VersionsSpec::Staggered { new, updated, .. } if node_index < usize::from(*updated) => new,
         VersionsSpec::Staggered { old, .. } => old,
     }
 }
 
-/// Returns each node's location. `Spread` gives each node its own rack; `Packed` uses one rack per
-/// zone.
+/// Returns each node's location.
 fn node_locations(scenario: &Scenario) -> Vec<NodeLocation> {
-    let count = usize::from(scenario.nodes);
+    let indices = 0..usize::from(scenario.nodes);
     match &scenario.topology {
-        TopologySpec::Together => {
-            let mut places = vec![NodeLocation::default(); count];
-            // If the scenario is a service graph, put each service's instances in a zone named
-            // after the service. For other scenarios, `names` is empty.
-            let names = Names::of(scenario);
-            for (who, name) in names.iter().filter(|(who, _)| who.is_node()) {
-                let part = name.split('.').next().unwrap_or(name);
-                part.clone_into(&mut places[who.index()].zone);
-            }
-            places
+        TopologySpec::Together => default_locations(scenario),
+        TopologySpec::Spread { zones } => {
+            // Each node has its own rack.
+            indices
+                .map(|index| in_rack(&zones[index % zones.len()], index / zones.len() + 1))
+                .collect()
         }
-        TopologySpec::Spread { zones } => (0..count)
-            .map(|k| NodeLocation {
-                zone: zones[k % zones.len()].clone(),
-                rack: (k / zones.len() + 1).to_string(),
-                ..NodeLocation::default()
-            })
-            .collect(),
         TopologySpec::Packed { zones, per_zone } => {
-            let each = usize::from(per_zone.unwrap_or(scenario.nodes / 2 + 1)).max(1);
-            let zone = |k: usize| zones[(k / each).min(zones.len() - 1)].clone();
-            let place =
-                |k| NodeLocation { zone: zone(k), rack: "1".to_owned(), ..NodeLocation::default() };
-            (0..count).map(place).collect()
+            let majority = scenario.nodes / 2 + 1;
+            let per_zone = usize::from(per_zone.unwrap_or(majority)).max(1);
+            // Each zone has one rack, and the last zone takes the remaining nodes.
+            indices
+                .map(|index| in_rack(&zones[(index / per_zone).min(zones.len() - 1)], 1))
+                .collect()
         }
-        TopologySpec::Places(places) => (0..count)
-            .map(|k| {
-                places.get(k).map_or_else(NodeLocation::default, |place| NodeLocation {
-                    region: place.region.clone(),
-                    zone: place.zone.clone(),
-                    rack: place.rack.clone(),
-                    version: place.version.clone(),
-                })
-            })
-            .collect(),
+        TopologySpec::Places(places) => {
+            indices.map(|index| places.get(index).map(location).unwrap_or_default()).collect()
+        }
     }
+}
+
+/// Puts all nodes in the same place, except that each service of a service graph gets a zone that
+/// is named after it.
+fn default_locations(scenario: &Scenario) -> Vec<NodeLocation> {
+    let mut locations = vec![NodeLocation::default(); usize::from(scenario.nodes)];
+    // There are no names unless the scenario is a service graph.
+    for (address, instance) in Names::of(scenario).iter() {
+        if address.is_node() {
+            let service = instance.split('.').next().unwrap_or(instance);
+            service.clone_into(&mut locations[address.index()].zone);
+        }
+    }
+    locations
+}
+
+fn in_rack(zone: &str, rack: usize) -> NodeLocation {
+    NodeLocation { zone: zone.to_owned(), rack: rack.to_string(), ..NodeLocation::default() }
+}
+
+fn location(spec: &PlaceSpec) -> NodeLocation {
+    let PlaceSpec { region, zone, rack, version } = spec.clone();
+    NodeLocation { region, zone, rack, version }
 }

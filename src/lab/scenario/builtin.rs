@@ -6,14 +6,13 @@
 
 use crate::lab::parse::name_lookup;
 use crate::protocols::{Entry, PROTOCOLS, raft};
-use crate::sim::collections::Sort;
 
-/// Embeds files from `assets/scenarios` as `(name, text)` pairs.
+/// Embeds files from `assets/scenarios` as `(name, text)` pairs. Each entry is `"folder" / "name"`.
 macro_rules! scenarios {
-    ($($topic:literal / $name:literal,)*) => {
+    ($($folder:literal / $name:literal,)*) => {
         &[$((
             $name,
-            include_str!(concat!("../../../assets/scenarios/", $topic, "/", $name, ".ron")),
+            include_str!(concat!("../../../assets/scenarios/", $folder, "/", $name, ".ron")),
         ),)*]
     };
 }
@@ -267,15 +266,17 @@ pub const DEFAULT: &str = "steady";
 /// Lists the protocols that run on a cluster, which are all but the service graph.
 pub(crate) fn clusters() -> impl Iterator<Item = &'static Entry> {
     let is_cluster = |entry: &&Entry| entry.name != crate::protocols::mesh::ENTRY.name;
-    crate::protocols::PROTOCOLS.iter().copied().filter(is_cluster)
+    PROTOCOLS.iter().copied().filter(is_cluster)
 }
 
 /// Returns the name of a protocol's fault-free scenario.
 pub fn steady(protocol: &Entry) -> String {
-    let own = format!("{}-steady", protocol.name);
     // Raft is the default protocol, so its fault-free scenario is named `steady` rather than
     // `raft-steady`.
-    if protocol.name == raft::ENTRY.name { DEFAULT.to_owned() } else { own }
+    if protocol.name == raft::ENTRY.name {
+        return DEFAULT.to_owned();
+    }
+    format!("{}-steady", protocol.name)
 }
 
 /// Returns the text of a built-in scenario.
@@ -286,8 +287,11 @@ pub fn find(name: &str) -> Option<&'static str> {
 /// Extracts the value of a top-level field from a built-in scenario file by text search. Listing
 /// the scenarios needs no more than that, and parsing every file would noticeably delay startup.
 pub fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    let of_it = |line: &'a str| line.strip_prefix("    ")?.strip_prefix(name)?.strip_prefix(": ");
-    Some(text.lines().find_map(of_it)?.trim_end_matches(',').trim_matches('"'))
+    // A top-level field is on a line of its own, indented by four spaces: `    title: "…",`.
+    let value = text
+        .lines()
+        .find_map(|line| line.strip_prefix("    ")?.strip_prefix(name)?.strip_prefix(": "))?;
+    Some(value.trim_end_matches(',').trim_matches('"'))
 }
 
 /// Returns the title and protocol of a built-in scenario.
@@ -299,15 +303,18 @@ pub fn heading(text: &str) -> Option<(&str, &'static Entry)> {
 /// Lists the name, title and protocol of each built-in scenario, grouped by protocol with the
 /// fault-free scenario first.
 pub fn by_protocol() -> Vec<(&'static str, &'static str, &'static Entry)> {
-    let headed = SCENARIOS.iter().filter_map(|(name, text)| {
-        let (title, protocol) = heading(text)?;
-        Some((*name, title, protocol))
+    let mut scenarios = Vec::new();
+    for &(name, text) in SCENARIOS {
+        if let Some((title, protocol)) = heading(text) {
+            scenarios.push((name, title, protocol));
+        }
+    }
+    scenarios.sort_by_cached_key(|(name, _, protocol)| {
+        let protocol_index = PROTOCOLS.iter().position(|entry| entry.name == protocol.name);
+        let is_steady = steady(protocol) == *name;
+        (protocol_index, !is_steady)
     });
-    let mut listed: Vec<_> = headed.collect();
-    listed.order_by_cached_key(|(name, _, protocol)| {
-        (PROTOCOLS.iter().position(|entry| entry.name == protocol.name), steady(protocol) != *name)
-    });
-    listed
+    scenarios
 }
 
 #[cfg(test)]

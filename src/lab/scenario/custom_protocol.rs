@@ -1,4 +1,8 @@
 //! A protocol and its oracles, supplied by another crate.
+//!
+//! An *oracle* checks one property of a run. Its `Kind` is its static description, which gives the
+//! name of the property and its severity (`grade`). A *rerun* simulates the same scenario again
+//! with one change.
 
 use std::fmt;
 use std::sync::Arc;
@@ -83,11 +87,11 @@ impl CustomProtocol {
     /// Lists the oracles for a run. First come those added with `with_oracle`, then the scenario's
     /// protocol-independent ones, such as availability and latency.
     fn oracle_kinds(&self, scenario: &Scenario) -> Vec<&'static Kind> {
-        let of_clients = [available::KIND.property, latency_slo::KIND.property];
-        let general = [&of_clients[..], OF_LOAD, &OF_MONITORS].concat();
-        let inherited = build_simulation::judged(scenario)
-            .into_iter()
-            .filter(|property| general.contains(property) && self.oracle(property).is_none());
+        let client_properties = [available::KIND.property, latency_slo::KIND.property];
+        let protocol_independent = [&client_properties[..], OF_LOAD, &OF_MONITORS].concat();
+        let inherited = build_simulation::judged(scenario).into_iter().filter(|property| {
+            protocol_independent.contains(property) && self.oracle(property).is_none()
+        });
         self.oracles.iter().copied().chain(inherited.filter_map(oracles::find)).collect()
     }
 }

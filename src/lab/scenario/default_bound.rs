@@ -1,4 +1,5 @@
-//! The liveness bound of a scenario that does not set one.
+//! The default liveness bound: how long a stable system may take to make progress again, if the
+//! scenario does not say. It depends on the protocol's timers and on the size of the cluster.
 
 use super::validate::RUN_MAX;
 use super::{BoundsSpec, Scenario};
@@ -25,7 +26,8 @@ const RUMOURS_PER_EXCHANGE: u64 = 5;
 /// If updates are only pushed or only pulled, a given node is contacted in just 1 - 1/e of the
 /// rounds. After this many rounds, the chance that it never was is below 1 in 100,000.
 const UNLUCKY_ROUNDS: u64 = 12;
-/// A store is sized for a run of at least this length, because a user can run past `until`.
+/// The number of stored keys is estimated for a run of at least this length, because a user can
+/// run past `until`.
 const SHORTEST_RUN: Span = Span::secs(60);
 
 /// Returns the default for `bounds.progress_within`, in whole seconds. A failure detector waits on
@@ -47,23 +49,29 @@ pub(super) fn progress_within(scenario: &Scenario) -> Span {
     Span::secs(bound.0.div_ceil(Span::secs(1).0)).min(RUN_MAX)
 }
 
-fn times(count: u64, period: Span) -> Span {
+/// Returns the length of `count` periods, capped at the longest run.
+fn periods(count: u64, period: Span) -> Span {
     Span(period.0.saturating_mul(count)).min(RUN_MAX)
 }
 
-/// A member that misses the gossip about a crash must find it by its own probes.
+/// Returns how long a SWIM member may take to learn of a crash. A member that misses the gossip
+/// must detect the crash with its own probes.
 fn swim_wait(swim: &Swim) -> Span {
     let passes = if swim.spec.round_robin { SWIM_ROUND_ROBIN_PASSES } else { SWIM_RANDOM_PASSES };
     let by_probes = passes * u64::from(swim.nodes - 1);
-    times(swim.patience() + by_probes.max(SWIM_GOSSIP_PERIODS * swim.log()), swim.spec.period)
+    let doublings = swim.log();
+    let by_gossip = SWIM_GOSSIP_PERIODS * doublings;
+    let suspicion_periods = swim.patience();
+    periods(suspicion_periods + by_probes.max(by_gossip), swim.spec.period)
 }
 
 /// Returns how long the last participant may stay in doubt after the coordinator crashes. It waits
 /// one turn for each earlier participant, and then leads two rounds as backup coordinator.
 fn termination_time(spec: &ThreePhaseCommitSpec, nodes: u16) -> Span {
-    let turns = times(u64::from(nodes.saturating_sub(2)), spec.turn);
+    // The earlier participants are all nodes except the coordinator and the last participant.
+    let turns = periods(u64::from(nodes.saturating_sub(2)), spec.turn);
     let takeover = *spec.vote_timeout.0.end() + *spec.decision_timeout.0.end() + turns;
-    takeover + times(2, *spec.reply_timeout.0.end())
+    takeover + periods(2, *spec.reply_timeout.0.end())
 }
 
 /// Returns how long an update may take to reach every node. An epidemic takes a number of rounds
@@ -71,27 +79,32 @@ fn termination_time(spec: &ThreePhaseCommitSpec, nodes: u16) -> Span {
 fn gossip_time(spec: &GossipSpec, nodes: u16, keys: u64) -> Span {
     let doublings = u64::from(u32::from(nodes).next_power_of_two().ilog2());
     let one_way_rounds = 2 * doublings + UNLUCKY_ROUNDS;
+    // Updates spread as rumours, which a node pushes to peers, and by anti-entropy, in which two
+    // nodes compare their data. With rumours alone, they travel one way only.
     if !spec.anti_entropy {
-        return times(one_way_rounds, spec.period);
+        return periods(one_way_rounds, spec.period);
     }
     let has_fast_rumours =
-        spec.rumours && times(RUMOURS_PER_EXCHANGE, spec.period) <= spec.exchange_period;
+        spec.rumours && periods(RUMOURS_PER_EXCHANGE, spec.period) <= spec.exchange_period;
+    // Fast rumours do most of the spreading, so the exchanges need fewer rounds.
     let rounds = match spec.exchange {
         ExchangeDirection::PushPull if has_fast_rumours => BACKUP_EXCHANGES.max(doublings + 1),
         ExchangeDirection::PushPull => BACKUP_EXCHANGES + doublings,
         ExchangeDirection::Push | ExchangeDirection::Pull => one_way_rounds,
     };
-    // One exchange compares only one range of keys.
+    // One exchange compares only one range of at most `LINES_MAX` keys.
     let ranges = keys.div_ceil(LINES_MAX as u64).max(1);
-    times(rounds.saturating_mul(ranges), spec.exchange_period)
+    periods(rounds.saturating_mul(ranges), spec.exchange_period)
 }
 
 /// Returns how long a replica of the quorum store may wait for a write that it missed. A node
 /// compares one range of keys with each peer in turn, and only then moves to the next range.
 fn anti_entropy_time(spec: &QuorumSpec, nodes: u16, keys: u64) -> Span {
+    // At worst, all other ranges of `DIGEST_MAX` keys come first, each with one round per peer. The
+    // round after those delivers the write.
     let other_ranges = keys.div_ceil(DIGEST_MAX as u64).saturating_sub(1);
     let rounds = other_ranges.saturating_mul(u64::from(nodes - 1)).saturating_add(1);
-    times(rounds.max(BACKUP_EXCHANGES), *spec.anti_entropy.0.end())
+    periods(rounds.max(BACKUP_EXCHANGES), *spec.anti_entropy.0.end())
 }
 
 /// Estimates how many keys the clients write.

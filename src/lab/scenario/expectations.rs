@@ -1,7 +1,23 @@
-//! Parsing, formatting and checking of a scenario's expectations.
+//! Parsing, formatting and checking of a scenario's expectations, such as `Held("agreement")`.
+//!
+//! A file can name a property in three ways: by its id, by the guarantee that it checks, or by the
+//! violation that it detects, such as "stale read". Names are converted to ids when they are read.
+//!
+//! An *oracle* checks one property and gives it a verdict. The property's `Severity` (its `grade`)
+//! decides how a file expects it to fail:
+//!
+//! | Severity | Meaning | Expected as |
+//! |---|---|---|
+//! | `Breach` | A safety invariant is violated | `Violated` |
+//! | `Failure` | Clients see a failure | `Violated` |
+//! | `Stall` | The system makes no progress | `Stalled`, or `Interrupted` if progress resumes |
+//! | `Deviation` | A transient anomaly | `Deviation` |
+//!
+//! `Seen` picks the variant from the severity, and `NotSeen` means `Held`.
 
 use std::fmt;
 
+use itertools::Itertools;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -11,18 +27,34 @@ use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::{WhatIf, read_ron};
 use crate::oracles;
 use crate::oracles::display_names::{self, PropertyNames};
-use crate::oracles::evidence::{self, Lack};
+use crate::oracles::evidence::{self, MissingEvidence};
 use crate::oracles::{OracleSet, Severity, State, Verdict};
 use crate::protocols::mesh::config_value_types::Named;
 use crate::sim::Instant;
 
-/// Returns the name by which a file should refer to a property: the one that reports use, unless
-/// another property shares it.
+/// Returns the name by which a file should refer to a property: that of its guarantee if
+/// `is_guarantee` is set, and otherwise that of its violation. Returns the id instead if another
+/// property shares that name.
 pub(crate) fn file_name(id: &'static str, is_guarantee: bool) -> &'static str {
-    let standard: fn(&PropertyNames) -> &'static str =
-        if is_guarantee { |it| it.guarantee } else { |it| it.violation };
-    let name = standard(&display_names::for_property(id));
-    if property_id(name.to_owned(), standard) == id { name } else { id }
+    let kind = if is_guarantee { NameKind::Guarantee } else { NameKind::Violation };
+    let name = kind.select(&display_names::for_property(id));
+    if property_id(name.to_owned(), kind) == id { name } else { id }
+}
+
+/// One of the two standard names of a property.
+#[derive(Clone, Copy)]
+enum NameKind {
+    Guarantee,
+    Violation,
+}
+
+impl NameKind {
+    fn select(self, names: &PropertyNames) -> &'static str {
+        match self {
+            NameKind::Guarantee => names.guarantee,
+            NameKind::Violation => names.violation,
+        }
+    }
 }
 
 /// An expectation in any spelling that a scenario file accepts. It is normalised to an
@@ -44,48 +76,61 @@ impl From<Written> for Expectation {
     fn from(written: Written) -> Expectation {
         // Convert each property name to its id. `Held`, `Violated` and `Stalled` take the name of a
         // guarantee. The other variants take the name of a violation, such as "stale read".
-        let guarantee = |name| property_id(name, |names| names.guarantee);
-        let violation = |name| property_id(name, |names| names.violation);
+        let guarantee = |name| property_id(name, NameKind::Guarantee);
+        let violation = |name| property_id(name, NameKind::Violation);
         match written {
             Written::Held(name) => Expectation::Held(guarantee(name)),
             Written::Violated(name) => Expectation::Violated(guarantee(name)),
             Written::Stalled(name) => Expectation::Stalled(guarantee(name)),
             Written::Deviation(name) => Expectation::Deviation(violation(name)),
             Written::NotSeen(name) => Expectation::Held(violation(name)),
-            Written::Seen(name) => {
-                let named = display_names::all().find(|names| same_name(names.violation, &name));
-                match named.and_then(|names| oracles::find(names.id)).map(|kind| kind.grade) {
-                    Some(Severity::Breach | Severity::Failure) => {
-                        Expectation::Violated(violation(name))
-                    }
-                    Some(Severity::Stall) => Expectation::Stalled(violation(name)),
-                    Some(Severity::Deviation) | None => Expectation::Deviation(violation(name)),
+            Written::Seen(name) => match violation_severity(&name) {
+                Some(Severity::Breach | Severity::Failure) => {
+                    Expectation::Violated(violation(name))
                 }
-            }
+                Some(Severity::Stall) => Expectation::Stalled(violation(name)),
+                Some(Severity::Deviation) | None => Expectation::Deviation(violation(name)),
+            },
         }
     }
 }
 
-/// Returns the id of the property that `name` refers to, either by id or by standard name. If
-/// `name` is unknown or matches several properties, it is returned unchanged.
-fn property_id(name: String, standard: fn(&PropertyNames) -> &'static str) -> String {
-    let by_id = display_names::all().find(|names| same_name(names.id, &name));
-    // `atomicity (AC1)` may be written without its number.
-    let is_named = |full: &str| {
-        [full, full.split(" (").next().unwrap_or(full)].iter().any(|it| same_name(it, &name))
-    };
-    let mut by_name = display_names::all().filter(|names| is_named(standard(names)));
-    let unique = by_name.next().filter(|_| by_name.next().is_none());
-    by_id.or(unique).map_or(name, |names| names.id.to_owned())
+/// Returns the severity of the first property whose violation is called `name`.
+fn violation_severity(name: &str) -> Option<Severity> {
+    let names = display_names::all().find(|names| same_name(names.violation, name))?;
+    severity(names.id)
 }
 
-/// What a run says about an expectation.
+fn severity(property: &str) -> Option<Severity> {
+    oracles::find(property).map(|oracle| oracle.grade)
+}
+
+/// Returns the id of the property that `name` refers to, either by id or by standard name. If
+/// `name` is unknown or matches several properties, it is returned unchanged.
+fn property_id(name: String, kind: NameKind) -> String {
+    if let Some(names) = display_names::all().find(|names| same_name(names.id, &name)) {
+        return names.id.to_owned();
+    }
+    let matching = display_names::all().filter(|names| is_name_for(&name, kind.select(names)));
+    match matching.map(|names| names.id).exactly_one().ok() {
+        Some(id) => id.to_owned(),
+        None => name,
+    }
+}
+
+/// Compares a written name with a standard one. `atomicity (AC1)` may be written as `atomicity`.
+fn is_name_for(written: &str, standard: &str) -> bool {
+    let without_number = standard.split(" (").next().unwrap_or(standard);
+    same_name(standard, written) || same_name(without_number, written)
+}
+
+/// The result of checking an expectation against a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Judgement {
     Met,
     NotMet,
     /// The property was not violated, but the run could not have shown it.
-    NotJudged(Lack),
+    NotJudged(MissingEvidence),
 }
 
 impl Judgement {
@@ -94,13 +139,15 @@ impl Judgement {
     }
 
     /// Says why there is no verdict, if there is none.
-    pub(crate) fn doubt(self) -> Option<String> {
+    pub(crate) fn missing_evidence(self) -> Option<String> {
         let Judgement::NotJudged(lack) = self else { return None };
         Some(match lack {
-            Lack::Requests => "no request was made".to_owned(),
-            Lack::EnoughRequests(count) => format!("too few requests ended ({count})"),
-            Lack::Responses => "no request was answered".to_owned(),
-            Lack::Outcomes(count) => format!("requests are overdue at the end ({count})"),
+            MissingEvidence::Requests => "no request was made".to_owned(),
+            MissingEvidence::EnoughRequests(count) => format!("too few requests ended ({count})"),
+            MissingEvidence::Responses => "no request was answered".to_owned(),
+            MissingEvidence::Outcomes(count) => {
+                format!("requests are overdue at the end ({count})")
+            }
         })
     }
 }
@@ -121,7 +168,7 @@ impl Spelling {
     /// Formats an expectation as it was written in the scenario file, or in its standard form if
     /// `spelling` is `None`.
     fn quote(spelling: Option<&Spelling>, expectation: &Expectation) -> String {
-        let (word, name) = match spelling {
+        let (variant, name) = match spelling {
             Some(Spelling::Held(name)) => ("Held", name),
             Some(Spelling::Violated(name)) => ("Violated", name),
             Some(Spelling::Stalled(name)) => ("Stalled", name),
@@ -131,7 +178,7 @@ impl Spelling {
             Some(Spelling::NotSeen(name)) => ("NotSeen", name),
             None => return expectation.standard_form(),
         };
-        format!("{word}({name:?})")
+        format!("{variant}({name:?})")
     }
 }
 
@@ -147,7 +194,7 @@ impl Spellings {
     /// empty if the text is not a scenario.
     pub(crate) fn read(text: &str) -> Spellings {
         fn field<T: DeserializeOwned>(text: &str, name: &'static str) -> Option<T> {
-            let [_, value] = source_map::locate_field(text, name)?;
+            let value = source_map::locate_field(text, name)?.value;
             read_ron(name, text.get(value)?).ok()
         }
         let expect = field(text, "expect").unwrap_or_default();
@@ -172,11 +219,12 @@ impl Spellings {
 impl fmt::Display for Expectation {
     /// Formats the expectation in scenario syntax: `Held("agreement")`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let stalls =
-            oracles::find(self.property()).is_some_and(|kind| kind.grade == Severity::Stall);
-        let interrupted = stalls && matches!(self, Expectation::Deviation(_));
-        let word = if interrupted { "Interrupted" } else { self.word() };
-        write!(f, "{word}({:?})", self.property())
+        let is_liveness = severity(self.property()) == Some(Severity::Stall);
+        let variant = match self {
+            Expectation::Deviation(_) if is_liveness => "Interrupted",
+            _ => self.word(),
+        };
+        write!(f, "{variant}({:?})", self.property())
     }
 }
 
@@ -189,32 +237,39 @@ impl Expectation {
         | Expectation::Violated(name)
         | Expectation::Stalled(name)
         | Expectation::Deviation(name)) = self;
-        let named = || display_names::all().filter(|names| same_name(names.violation, name));
-        let found = named().find(|names| checked.contains(&names.id));
-        if let Some(names) = found.filter(|_| named().count() > 1) {
-            names.id.clone_into(name);
+        let candidates: Vec<&str> = display_names::all()
+            .filter(|names| same_name(names.violation, name))
+            .map(|names| names.id)
+            .collect();
+        if candidates.len() > 1
+            && let Some(id) = candidates.into_iter().find(|id| checked.contains(id))
+        {
+            id.clone_into(name);
         }
     }
 
     /// Formats the expectation for display. An expectation about a transient anomaly, rather than
     /// about a guarantee, is written as `Seen("…")` or `NotSeen("…")`.
     pub(crate) fn standard_form(&self) -> String {
-        let grade = oracles::find(self.property()).map(|kind| kind.grade);
-        match (self, grade) {
+        match (self, severity(self.property())) {
             (Expectation::Held(name), Some(Severity::Deviation)) => format!("NotSeen({name:?})"),
             (Expectation::Deviation(name), Some(Severity::Deviation)) => format!("Seen({name:?})"),
             _ => self.to_string(),
         }
     }
 
-    /// Judges a run that has reached `now`. Unlike [`Expectation::is_met`], this asks for evidence.
+    /// Checks the expectation against a run that has reached `now`. Unlike [`Expectation::is_met`],
+    /// this accepts `Held` only if the run could have revealed a violation.
     pub(crate) fn judge(&self, oracles: &OracleSet, now: Instant) -> Judgement {
-        match self {
-            _ if !self.is_met(&oracles.verdicts(now)) => Judgement::NotMet,
-            Expectation::Held(name) => evidence::lack(name, oracles.truth(), now)
-                .map_or(Judgement::Met, Judgement::NotJudged),
-            _ => Judgement::Met,
+        if !self.is_met(&oracles.verdicts(now)) {
+            return Judgement::NotMet;
         }
+        if let Expectation::Held(name) = self
+            && let Some(lack) = evidence::missing_evidence(name, oracles.truth(), now)
+        {
+            return Judgement::NotJudged(lack);
+        }
+        Judgement::Met
     }
 
     /// Returns whether a run's final verdicts meet this expectation. It is never met if no oracle
@@ -225,6 +280,7 @@ impl Expectation {
             Expectation::Held(_) => verdict.state == State::Held,
             Expectation::Violated(_) => verdict.state == State::Violated,
             Expectation::Stalled(_) => verdict.state == State::Stalled || verdict.is_interrupted(),
+            // For a liveness property, `Deviation` is how `Interrupted` is stored.
             Expectation::Deviation(_) if verdict.grade == Severity::Stall => {
                 verdict.is_interrupted()
             }

@@ -1,4 +1,10 @@
-//! A scenario as files have it: with the fields that the released struct cannot get.
+//! The serialized form of a scenario.
+//!
+//! It has one field more than `Scenario`: `script`. `Scenario` is public and cannot get new fields,
+//! so it stores the lines of a script among its `switches`.
+//!
+//! A *script* is a list of commands that control a run step by step. *Switches* are scheduled
+//! changes to feature toggles.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,9 +16,11 @@ use super::{
 use crate::lab::scenario::script;
 use crate::sim::Span;
 
-/// With a fixed latency, a script's messages arrive in the order in which they were sent.
+/// The latency of a scripted scenario that omits `network`. It is fixed, so that the script's
+/// messages arrive in the order in which they were sent.
 const SCRIPT_LATENCY: LatencySpec = LatencySpec::Fixed(Span::millis(5));
 
+/// A scenario as a file has it. The fields are documented on `Scenario`.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "Scenario", deny_unknown_fields, expecting = "struct Scenario")]
 pub(super) struct Written {
@@ -26,7 +34,7 @@ pub(super) struct Written {
     topology: TopologySpec,
     #[serde(default)]
     versions: Option<VersionsSpec>,
-    #[serde(default, with = "given")]
+    #[serde(default, with = "optional_network")]
     network: Option<NetworkSpec>,
     #[serde(default)]
     disk: DiskSpec,
@@ -56,47 +64,50 @@ pub(super) struct Written {
     until: Span,
 }
 
-/// Tells an omitted field from a given one, without making it an `Option` in the file.
-mod given {
+/// Reads an omitted `network` as `None`, without making the field an `Option` in the file.
+mod optional_network {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     use super::NetworkSpec;
 
     #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
-    pub fn serialize<S: Serializer>(value: &Option<NetworkSpec>, to: S) -> Result<S::Ok, S::Error> {
-        value.clone().unwrap_or_default().serialize(to)
+    pub fn serialize<S: Serializer>(
+        value: &Option<NetworkSpec>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        value.clone().unwrap_or_default().serialize(serializer)
     }
 
     pub fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Option<NetworkSpec>, D::Error> {
-        NetworkSpec::deserialize(from).map(Some)
+        NetworkSpec::deserialize(deserializer).map(Some)
     }
 }
 
 impl From<Written> for Scenario {
-    fn from(mut it: Written) -> Scenario {
-        it.switches.extend(it.script.iter().map(|line| script::store(line)));
-        let has_network = it.network.is_some();
+    fn from(mut written: Written) -> Scenario {
+        written.switches.extend(written.script.iter().map(|line| script::store(line)));
+        let has_network = written.network.is_some();
         let mut scenario = Scenario {
-            title: it.title,
-            cell: it.cell,
-            protocol: it.protocol,
-            nodes: it.nodes,
-            topology: it.topology,
-            versions: it.versions,
-            network: it.network.unwrap_or_default(),
-            disk: it.disk,
-            service: it.service,
-            workload: it.workload,
-            monitors: it.monitors,
-            mechanisms: it.mechanisms,
-            switches: it.switches,
-            faults: it.faults,
-            expect: it.expect,
-            slo: it.slo,
-            bounds: it.bounds,
-            until: it.until,
+            title: written.title,
+            cell: written.cell,
+            protocol: written.protocol,
+            nodes: written.nodes,
+            topology: written.topology,
+            versions: written.versions,
+            network: written.network.unwrap_or_default(),
+            disk: written.disk,
+            service: written.service,
+            workload: written.workload,
+            monitors: written.monitors,
+            mechanisms: written.mechanisms,
+            switches: written.switches,
+            faults: written.faults,
+            expect: written.expect,
+            slo: written.slo,
+            bounds: written.bounds,
+            until: written.until,
         };
         if scenario.is_scripted() && !has_network {
             scenario.network.latency = SCRIPT_LATENCY;
@@ -106,29 +117,29 @@ impl From<Written> for Scenario {
 }
 
 impl From<Scenario> for Written {
-    fn from(mut it: Scenario) -> Written {
-        let script = it.switches.iter().filter_map(script::written).collect();
-        it.switches.retain(|planned| script::Line::of(planned).is_none());
+    fn from(mut scenario: Scenario) -> Written {
+        let script = scenario.switches.iter().filter_map(script::written).collect();
+        scenario.switches.retain(|planned| script::Line::of(planned).is_none());
         Written {
             script,
-            title: it.title,
-            cell: it.cell,
-            protocol: it.protocol,
-            nodes: it.nodes,
-            topology: it.topology,
-            versions: it.versions,
-            network: Some(it.network),
-            disk: it.disk,
-            service: it.service,
-            workload: it.workload,
-            monitors: it.monitors,
-            mechanisms: it.mechanisms,
-            switches: it.switches,
-            faults: it.faults,
-            expect: it.expect,
-            slo: it.slo,
-            bounds: it.bounds,
-            until: it.until,
+            title: scenario.title,
+            cell: scenario.cell,
+            protocol: scenario.protocol,
+            nodes: scenario.nodes,
+            topology: scenario.topology,
+            versions: scenario.versions,
+            network: Some(scenario.network),
+            disk: scenario.disk,
+            service: scenario.service,
+            workload: scenario.workload,
+            monitors: scenario.monitors,
+            mechanisms: scenario.mechanisms,
+            switches: scenario.switches,
+            faults: scenario.faults,
+            expect: scenario.expect,
+            slo: scenario.slo,
+            bounds: scenario.bounds,
+            until: scenario.until,
         }
     }
 }

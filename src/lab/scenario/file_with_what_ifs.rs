@@ -1,10 +1,16 @@
 //! A complete scenario file: the scenario, plus the expected outcomes of what-if changes. This lets
 //! a file test which mitigations help and which do not.
+//!
+//! Each what-if maps setting overrides to the expected outcome:
+//!
+//! ```text
+//! what_if: {"api.db.pool = 20": Held("served")},
+//! ```
 
 use std::fmt;
 use std::ops::ControlFlow;
 
-use super::validate::{EXPECTATIONS_MAX, require};
+use super::validate::{EXPECTATIONS_MAX, check_count};
 use super::{Expectation, Scenario, default_bound, overrides, resolve_service_graph};
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::parse::translate_ron_errors::Wording;
@@ -65,51 +71,61 @@ impl fmt::Display for WhatIf {
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and
 /// what was expected.
 pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
-    let Some([field, value]) = source_map::locate_field(text, WHAT_IF_FIELD) else {
+    let Some(source_map::FieldRanges { field, value }) =
+        source_map::locate_field(text, WHAT_IF_FIELD)
+    else {
         return Ok(ScenarioFile { scenario: read(name, text, text)?, what_if: Vec::new() });
     };
-    let rest = blank_out(text, |at| field.contains(&at));
-    if let Some([again, _]) = source_map::locate_field(&rest, WHAT_IF_FIELD) {
+
+    // Parse the scenario and the what-ifs separately, each from a copy of the text in which the
+    // other is blanked out.
+    let scenario_text = blank_out(text, |offset| field.contains(&offset));
+    if let Some(duplicate) = source_map::locate_field(&scenario_text, WHAT_IF_FIELD) {
+        let field_name = duplicate.field.start..duplicate.field.start + WHAT_IF_FIELD.len();
         let wording =
             Wording::new(format!("the field `{WHAT_IF_FIELD}` is given twice"), "each field once");
-        return Err(parse::report(
-            name,
-            text,
-            again.start..again.start + WHAT_IF_FIELD.len(),
-            &wording,
-        ));
+        return Err(parse::report(name, text, field_name, &wording));
     }
-    let scenario = read(name, text, &rest)?;
-    let part = blank_out(text, |at| !value.contains(&at));
-    let changes: Named<Expectation> = parse::read_part(name, text, &part)?;
+    let scenario = read(name, text, &scenario_text)?;
+
+    let what_if_text = blank_out(text, |offset| !value.contains(&offset));
+    let changes: Named<Expectation> = parse::read_part(name, text, &what_if_text)?;
     let what_if =
         build_what_ifs(&scenario, &changes).map_err(|problem| problem.report(name, text))?;
     Ok(ScenarioFile { scenario, what_if })
 }
 
+/// Parses and validates the scenario in `part`, which is the file's `text` without its what-ifs.
 fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
     let mut scenario: Scenario = parse::read_part(name, text, part)?;
     resolve_service_graph::infer_node_count(&mut scenario, name, text)?;
-    scenario.expect.iter_mut().for_each(|one| one.resolve(scenario.protocol.entry().judged));
+    // If several properties share a name, pick the one that this protocol's oracles check.
+    for expectation in &mut scenario.expect {
+        expectation.resolve(scenario.protocol.entry().judged);
+    }
     scenario.check().map_err(|problem| problem.report(name, text))?;
-    let bounds = source_map::locate_field(part, "bounds");
-    if !bounds.is_some_and(|[_, value]| source_map::has_field(&part[value], "progress_within")) {
+
+    // The default liveness bound depends on the protocol, so the deserializer cannot supply it.
+    // Only the text shows whether the file sets its own.
+    let has_liveness_bound = source_map::locate_field(part, "bounds")
+        .is_some_and(|bounds| source_map::has_field(&part[bounds.value], "progress_within"));
+    if !has_liveness_bound {
         scenario.bounds.progress_within = default_bound::progress_within(&scenario);
     }
     Ok(scenario)
 }
 
-/// Replaces the bytes selected by `is_out` with spaces, preserving offsets and line numbers.
-fn blank_out(text: &str, is_out: impl Fn(usize) -> bool) -> String {
-    let mut left = String::with_capacity(text.len());
-    for (at, c) in text.char_indices() {
-        if is_out(at) && c != '\n' {
-            left.extend(std::iter::repeat_n(' ', c.len_utf8()));
+/// Replaces the bytes selected by `is_blanked` with spaces, preserving offsets and line numbers.
+fn blank_out(text: &str, is_blanked: impl Fn(usize) -> bool) -> String {
+    let mut result = String::with_capacity(text.len());
+    for (offset, c) in text.char_indices() {
+        if is_blanked(offset) && c != '\n' {
+            result.extend(std::iter::repeat_n(' ', c.len_utf8()));
         } else {
-            left.push(c);
+            result.push(c);
         }
     }
-    left
+    result
 }
 
 /// Builds a variant of `scenario` for each entry of the file's `what_if` map. Fails if an entry
@@ -118,31 +134,35 @@ fn build_what_ifs(
     scenario: &Scenario,
     changes: &Named<Expectation>,
 ) -> Result<Vec<WhatIf>, Problem> {
-    let found = changes.0.len();
-    let (message, most) = (format!("too many changes: {found}"), EXPECTATIONS_MAX);
-    require(found <= most, &[Field(WHAT_IF_FIELD)], message, format!("at most {most} changes"))?;
-    let changes = changes.iter().enumerate();
-    changes.map(|(place, change)| build_what_if(scenario, place, change)).collect()
+    check_count(&[Field(WHAT_IF_FIELD)], changes.0.len(), EXPECTATIONS_MAX, "changes")?;
+    changes
+        .iter()
+        .enumerate()
+        .map(|(index, (change, expectation))| build_what_if(scenario, index, change, expectation))
+        .collect()
 }
 
 fn build_what_if(
     scenario: &Scenario,
-    place: usize,
-    (change, expect): (&str, &Expectation),
+    index: usize,
+    change: &str,
+    expectation: &Expectation,
 ) -> Result<WhatIf, Problem> {
-    let path = [Field(WHAT_IF_FIELD), Entry(place), Item(0)];
     // Drop the base scenario's expectations and its place in the `faultlab matrix` table, which no
     // longer apply once its settings change.
-    let plain = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
-    let mut changed = overrides::set(&plain, change).map_err(|error| {
-        let message = format!("`{}`: {}", error.setting, error.wording.message);
-        let mut problem = Problem::at(&path[..2], message, error.wording.expected);
-        problem.help = error.wording.help;
-        problem
+    let base = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
+    let mut changed = overrides::set(&base, change).map_err(|error| Problem {
+        path: vec![Field(WHAT_IF_FIELD), Entry(index)],
+        message: format!("`{}`: {}", error.setting, error.wording.message),
+        expected: error.wording.expected,
+        help: error.wording.help,
     })?;
-    changed.expect.push(expect.clone());
+
+    changed.expect.push(expectation.clone());
     changed.expect[0].resolve(changed.protocol.entry().judged);
-    changed.check().map_err(|problem| Problem { path: path.to_vec(), ..problem })?;
+    // Validate the new expectation, and report any error at its property name in the what-if.
+    let property_path = vec![Field(WHAT_IF_FIELD), Entry(index), Item(0)];
+    changed.check().map_err(|problem| Problem { path: property_path, ..problem })?;
     Ok(WhatIf { change: change.to_owned(), scenario: changed })
 }
 

@@ -1,5 +1,9 @@
 //! A non-interactive run, which cannot rewind and records only as much of the trace as the caller
 //! requests.
+//!
+//! The *journal* is the schedule of inputs, such as faults. The simulation emits trace *records*,
+//! and *oracles* check those for violations. A `Signal` says that an oracle has raised or cleared a
+//! finding.
 
 use std::ops::ControlFlow;
 
@@ -21,8 +25,8 @@ pub struct Trial {
 
 impl Trial {
     /// Starts a run with the scenario's own input schedule.
-    pub fn new(scenario: &Scenario, seed: u64, keep: TraceLevel) -> Trial {
-        Trial::with(scenario, seed, build_simulation::journal(scenario), keep)
+    pub fn new(scenario: &Scenario, seed: u64, level: TraceLevel) -> Trial {
+        Trial::with(scenario, seed, build_simulation::journal(scenario), level)
     }
 
     /// Starts a run with a custom input schedule.
@@ -30,9 +34,9 @@ impl Trial {
         scenario: &Scenario,
         seed: u64,
         journal: Vec<TimedInput>,
-        keep: TraceLevel,
+        level: TraceLevel,
     ) -> Trial {
-        Trial::with_protocol(scenario, None, seed, journal, keep)
+        Trial::with_protocol(scenario, None, seed, journal, level)
     }
 
     /// Like [`Trial::with`], but runs `custom` instead of the scenario's protocol if it is given.
@@ -41,9 +45,9 @@ impl Trial {
         custom: Option<&CustomProtocol>,
         seed: u64,
         journal: Vec<TimedInput>,
-        keep: TraceLevel,
+        level: TraceLevel,
     ) -> Trial {
-        let mut sink = TraceSink::new(keep);
+        let mut sink = TraceSink::new(level);
         let (world, oracles) = world_and_oracles(scenario, custom, seed, &mut sink);
         Trial { driver: Driver::new(world, journal), oracles, sink, signals: vec![] }
     }
@@ -54,7 +58,7 @@ impl Trial {
         self.driver.reseed(salt);
     }
 
-    /// Replaces the inputs. Those that have been applied must be the same in `journal`.
+    /// Replaces the input schedule. `journal` must start with the inputs that have been applied.
     pub(crate) fn replan(&mut self, journal: &[TimedInput]) {
         self.driver.plan(journal[self.driver.applied()..].iter().cloned());
     }
@@ -79,6 +83,7 @@ impl Trial {
         }
     }
 
+    /// Passes the pending records to the oracles, and to `watch` until it asks to stop.
     fn process_records(
         &mut self,
         watch: &mut impl FnMut(&Record, &[Signal]) -> ControlFlow<()>,

@@ -1,4 +1,10 @@
 //! The scenario file format, which defines everything about a run except its seed.
+//!
+//! A scenario names a protocol, or a *service graph*: a set of services that call each other. It
+//! sets up the nodes, the network and the clients, and schedules faults. *Oracles* check properties
+//! of the run, such as agreement, and `expect` lists the verdicts that they should reach.
+//!
+//! `read_scenario` parses and validates a file, and `build_simulation` turns the result into a run.
 
 pub mod build_simulation;
 pub mod builtin;
@@ -111,6 +117,11 @@ impl Scenario {
         };
         scenario.bounds.progress_within = default_bound::progress_within(&scenario);
         scenario
+    }
+
+    /// Returns whether the scenario turns the switch `name` off at some time.
+    pub(crate) fn is_switched_off(&self, name: &str) -> bool {
+        self.switches.iter().any(|change| change.switch == name && !change.on)
     }
 }
 
@@ -462,14 +473,19 @@ impl Scenario {
         }
     }
 
+    /// Returns the characteristics of the scenario's own protocol, even if a custom one replaces it.
+    pub(crate) fn built_in_characteristics(&self) -> Characteristics {
+        Characteristics::of(&self.protocol, self.nodes)
+    }
+
     /// Returns the layout of the services, if the scenario is a service graph.
     pub(crate) fn service_graph(&self) -> Option<ServiceGraph> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return None };
         Some(ServiceGraph::new(spec))
     }
 
-    /// Returns whether the protocol is that of the Byzantine generals.
-    pub(crate) fn relays_orders(&self) -> bool {
+    /// Returns whether the scenario runs the Byzantine generals protocol.
+    pub(crate) fn is_byzantine_generals(&self) -> bool {
         matches!(self.protocol, ProtocolSpec::Generals(_))
     }
 

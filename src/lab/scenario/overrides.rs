@@ -4,12 +4,16 @@
 //! dependency follows the service directly, and a protocol's field needs no prefix. To apply an
 //! override, the scenario is serialized, the value is replaced and the text is parsed again, so an
 //! invalid value gives the same error as in a file.
+//!
+//! In a *service graph*, services that call each other take the place of a protocol. A value in the
+//! serialized text is identified by the index of its first token, called `at`.
 
 use std::fmt;
+use std::ops::Range;
 
-use super::Scenario;
-use super::script::BY_HAND;
-use super::setting_path::TokenizedScenario;
+use super::script::USER_FAULT_PREFIX;
+use super::setting_path::{OmittedField, ROOT, TokenizedScenario};
+use super::{Scenario, default_bound, slo};
 #[doc(hidden)]
 pub use crate::compat::types::lab_scenario_overrides::*;
 use crate::lab::parse;
@@ -20,6 +24,8 @@ use crate::protocols::ProtocolSpec;
 use crate::sim::Address;
 
 const SERVICE_TIME: &str = "service_time";
+/// The legacy name for `service_time`.
+const LEGACY_SERVICE_TIME: &str = "takes";
 
 /// An error from applying a setting override, such as `api.db.pool = 20`, to a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +40,10 @@ impl fmt::Display for OverrideError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Wording { message, expected, help } = &self.wording;
         write!(f, "`{}`: {message}; expected {expected}", self.setting)?;
-        help.as_ref().map_or(Ok(()), |help| write!(f, "\nhelp: {help}"))
+        if let Some(help) = help {
+            write!(f, "\nhelp: {help}")?;
+        }
+        Ok(())
     }
 }
 
@@ -43,29 +52,22 @@ impl fmt::Display for OverrideError {
 /// # Errors
 /// Fails if a setting is unknown or a value is invalid.
 pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, OverrideError> {
-    let wrong = |setting: &str, wording| OverrideError { setting: setting.trim().into(), wording };
     let mut changed = scenario.clone();
     for setting in settings(text) {
-        let (path, value) = parts(setting).map_err(|wording| wrong(setting, wording))?;
-        let path = &*with_fault_id(&changed, path);
-        let retry = |wording| {
-            let mut longer = unambiguous_paths(&changed, path).into_iter();
-            longer.find_map(|path| apply_one(&changed, &path, value).ok()).ok_or(wording)
-        };
-        changed = apply_one(&changed, path, value)
-            .or_else(retry)
-            .or_else(|wording| apply_one(&changed, path, &spelled_out(value)).or(Err(wording)))
-            .map_err(|wording| wrong(setting, wording))?;
+        changed = apply_one(&changed, setting)
+            .map_err(|wording| OverrideError { setting: setting.trim().into(), wording })?;
     }
     // Validate the scenario only after all overrides are applied, because one override may be valid
     // only together with another.
     check(&changed, text)?;
-    // A default bound follows the settings that it depends on.
-    let default = super::default_bound::progress_within;
-    let is_default =
-        [scenario, &changed].map(|it| it.bounds.progress_within) == [default(scenario); 2];
-    if is_default && !text.contains("progress_within") {
-        changed.bounds.progress_within = default(&changed);
+
+    // If the liveness bound still has its default value, recompute it for the new settings. An
+    // override that names the bound is kept, even if it equals the old default.
+    let old_default = default_bound::progress_within(scenario);
+    let has_default_bound = scenario.bounds.progress_within == old_default
+        && changed.bounds.progress_within == old_default;
+    if has_default_bound && !text.contains("progress_within") {
+        changed.bounds.progress_within = default_bound::progress_within(&changed);
     }
     Ok(changed)
 }
@@ -81,14 +83,14 @@ pub(super) fn check(changed: &Scenario, text: &str) -> Result<(), OverrideError>
     Err(OverrideError { setting: text.trim().into(), wording })
 }
 
-/// Names the line of the script or the fault that has a problem. An override has no place in a file
-/// to point at.
+/// Names the script line or the fault that has a problem. The message must name it, because the
+/// error of an override has no file location to point at.
 fn culprit(scenario: &Scenario, problem: &Problem) -> Option<String> {
     match problem.path[..] {
         [Field("script"), Item(index), ..] => Some(scenario.script().nth(index)?.title(index)),
         [Field("faults"), Item(index), ..] => {
             let id = &scenario.faults.get(index)?.id;
-            Some(format!("the fault `{}`", id.strip_prefix(BY_HAND).unwrap_or(id)))
+            Some(format!("the fault `{}`", id.strip_prefix(USER_FAULT_PREFIX).unwrap_or(id)))
         }
         _ => None,
     }
@@ -97,18 +99,98 @@ fn culprit(scenario: &Scenario, problem: &Problem) -> Option<String> {
 /// Replaces a fault's number, as screens and reports show it in `F1.rate`, with its id. A name from
 /// the scenario takes precedence.
 pub(crate) fn with_fault_id(scenario: &Scenario, path: &str) -> String {
-    let Some((first, rest)) = path.split_once('.') else { return path.to_owned() };
+    let Some((first, fields)) = path.split_once('.') else { return path.to_owned() };
     let mut numbered = scenario.faults.iter().zip(scenario.fault_ids());
-    match numbered.find(|(_, number)| same_name(&number.to_string(), first)) {
-        Some((planned, _)) if TokenizedScenario::new(&scenario.to_ron()).find(first).is_none() => {
-            format!("faults.{}.{rest}", planned.id)
+    // Replace `first` only if it is a fault's number, and no setting has that name.
+    if let Some((planned, _)) = numbered.find(|(_, number)| same_name(&number.to_string(), first))
+        && TokenizedScenario::new(&scenario.to_ron()).find(first).is_none()
+    {
+        return format!("faults.{}.{fields}", planned.id);
+    }
+    path.to_owned()
+}
+
+/// Formats the current value of the first setting that `text` overrides: `api.db.pool = 10`.
+pub fn before(scenario: &Scenario, text: &str) -> String {
+    let path = settings(text).next().and_then(|first| first.split('=').next()).unwrap_or_default();
+    let ron = scenario.to_ron();
+    let tokenized = TokenizedScenario::new(&ron);
+    let mut at = ROOT;
+    for name in path.split('.') {
+        let Ok(value) = tokenized.enter(at, name.trim()) else { return String::new() };
+        at = value;
+    }
+    format!("{} = {}", path.trim(), &ron[tokenized.range(at)])
+}
+
+/// Splits an override into its path and its value.
+///
+/// # Errors
+/// Fails if the path or the value is missing.
+pub fn parts(setting: &str) -> Result<(&str, &str), Wording> {
+    let (path, value) = setting.split_once('=').unwrap_or_default();
+    if path.trim().is_empty() || value.trim().is_empty() {
+        let expected = "a setting and its value, such as `api.db.pool = 20`";
+        return Err(Wording::new("a name or a value is missing", expected));
+    }
+    Ok((path.trim(), value.trim()))
+}
+
+/// Splits a list of overrides, such as `a = 1, b = [2, 3]`, at the commas outside brackets and
+/// quotes.
+pub fn settings(text: &str) -> impl Iterator<Item = &str> {
+    let mut settings = Vec::new();
+    let mut start = 0;
+    let mut depth = 0_i32;
+    let mut is_quoted = false;
+    for (offset, c) in text.char_indices() {
+        match c {
+            '"' => is_quoted = !is_quoted,
+            _ if is_quoted => {}
+            '[' | '(' | '{' => depth += 1,
+            ']' | ')' | '}' => depth -= 1,
+            ',' if depth == 0 => {
+                settings.push(&text[start..offset]);
+                start = offset + 1;
+            }
+            _ => {}
         }
-        _ => path.to_owned(),
+    }
+    settings.push(&text[start..]);
+    settings.into_iter()
+}
+
+/// Applies one override. If it fails as written, tries the other meanings of its path and of its
+/// value. The error is always about the override as written.
+fn apply_one(scenario: &Scenario, setting: &str) -> Result<Scenario, Wording> {
+    let (path, value) = parts(setting)?;
+    let path = with_fault_id(scenario, path);
+    let error = match replace_value(scenario, &path, value) {
+        Ok(changed) => return Ok(changed),
+        Err(error) => error,
+    };
+    for explicit_path in explicit_paths(scenario, &path) {
+        if let Ok(changed) = replace_value(scenario, &explicit_path, value) {
+            return Ok(changed);
+        }
+    }
+    replace_value(scenario, &path, &expand_shorthand(value)).map_err(|_| error)
+}
+
+/// Lists the other meanings of a short path in a service graph, where names can collide. In
+/// `api.queue`, `api` may be a fault instead of a service, and `queue` may be a dependency (listed
+/// in `needs`) instead of a field.
+fn explicit_paths(scenario: &Scenario, path: &str) -> Vec<String> {
+    match path.split_once('.') {
+        Some((service, dependency)) if scenario.services().is_some() => {
+            vec![format!("faults.{path}"), format!("{service}.needs.{dependency}")]
+        }
+        _ => Vec::new(),
     }
 }
 
-/// Reads a value as the short form of a target or a latency: `n1 n2`, `50ms` or `1ms..10ms`.
-fn spelled_out(value: &str) -> String {
+/// Converts the short form of a target or a latency to RON: `n1 n2`, `50ms` or `1ms..10ms`.
+fn expand_shorthand(value: &str) -> String {
     let words: Vec<&str> = value.split_whitespace().collect();
     let are_nodes = words.iter().all(|word| word.parse::<Address>().is_ok());
     match words[..] {
@@ -119,106 +201,32 @@ fn spelled_out(value: &str) -> String {
     }
 }
 
-/// Spells out the other meanings of a short path: a fault can have the name of a service, and a
-/// dependency that of a field.
-fn unambiguous_paths(scenario: &Scenario, path: &str) -> Vec<String> {
-    let parts = path.split_once('.').filter(|_| scenario.services().is_some());
-    parts.map_or_else(Vec::new, |(first, rest)| {
-        vec![format!("faults.{path}"), format!("{first}.needs.{rest}")]
-    })
-}
-
-/// Formats the current value of the first setting that `text` overrides: `api.db.pool = 10`.
-pub fn before(scenario: &Scenario, text: &str) -> String {
-    let path = settings(text).next().and_then(|first| first.split('=').next()).unwrap_or_default();
-    let text = scenario.to_ron();
-    let written = TokenizedScenario::new(&text);
-    let found = path.split('.').try_fold(0, |at, name| written.enter(at, name.trim()).ok());
-    found.map_or_else(String::new, |at| format!("{} = {}", path.trim(), &text[written.range(at)]))
-}
-
-/// Splits an override into its path and its value.
-///
-/// # Errors
-/// Fails if the path or the value is missing.
-pub fn parts(setting: &str) -> Result<(&str, &str), Wording> {
-    let cut = setting.split_once('=').map(|(path, value)| (path.trim(), value.trim()));
-    cut.filter(|(path, value)| !path.is_empty() && !value.is_empty()).ok_or_else(|| {
-        Wording::new(
-            "a name or a value is missing",
-            "a setting and its value, such as `api.db.pool = 20`",
-        )
-    })
-}
-
-/// Splits a list of overrides, such as `a = 1, b = [2, 3]`, at the commas outside brackets and
-/// quotes.
-pub fn settings(text: &str) -> impl Iterator<Item = &str> {
-    let (mut depth, mut quoted) = (0_i32, false);
-    text.split(move |c: char| {
-        match c {
-            '"' => quoted = !quoted,
-            '[' | '(' | '{' if !quoted => depth += 1,
-            ']' | ')' | '}' if !quoted => depth -= 1,
-            _ => {}
-        }
-        c == ',' && depth == 0 && !quoted
-    })
-}
-
-fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, Wording> {
-    let text = super::slo::with_entry_for(scenario, path).to_ron();
-    let written = TokenizedScenario::new(&text);
+/// Serializes the scenario, writes `value` at `path`, and parses the result.
+fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, Wording> {
+    let ron = slo::with_entry_for(scenario, path).to_ron();
     let names: Vec<&str> = path.split('.').map(str::trim).collect();
-    let (mut at, mut inside, mut omitted) = (0, 0, None);
-    for name in &names {
-        // Stop if the path has reached an optional setting that is `None`, since it has no fields
-        // to enter. The code after the loop builds a value for that setting from the rest of the
-        // path.
-        if inside > 0 && written.is_none(at) {
-            break;
-        }
-        inside += 1;
-        // If the path names `takes`, the legacy name for `service_time`, set `service_time`
-        // instead. A service has both fields, and ignores `takes` if `service_time` is set.
-        let is_time = at > 0 && (*name == "takes" || same_name(name, SERVICE_TIME));
-        let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
-        let name = if is_time { SERVICE_TIME } else { name };
-        let is_group = at == 0 && names.len() > 1;
-        let found = if is_group { written.enter_group(name) } else { written.enter(at, name) };
-        match found {
-            Ok(value) if !is_time || written.token_text(value - 2) == SERVICE_TIME => at = value,
-            found => {
-                omitted = written.omitted_field(at, name);
-                if let (None, Err(wording)) = (&omitted, found) {
-                    return Err(wording);
-                }
-                break;
-            }
-        }
-    }
-    let range = omitted.map_or_else(|| written.range(at), |(_, place)| place..place);
-    let (mut before, mut after) = (text[..range.start].to_owned(), text[range.end..].to_owned());
-    if let Some((field, _)) = omitted {
-        before.extend([field, ": "]);
-        after.insert(0, ',');
-    }
-    let open: String = names[inside..].iter().flat_map(|name| ["(", name, ": "]).collect();
-    let close = ")".repeat(names.len() - inside);
-    let read = |value: &str| {
-        let text = format!("{before}{open}{value}{close}{after}");
-        let read = parse::read_ron::<Scenario>(path, &text);
-        read.map_err(|report| Wording::new(&*report.message, &*report.expected))
-    };
+    let edit = Edit::locate(&TokenizedScenario::new(&ron), &names)?;
     if !is_single_value(value) {
         return Err(Wording::new("this isn't a single value", "one value, such as `20` or `[db]`"));
     }
-    let mut changed = read(value).or_else(|wrong| {
-        // The value failed to parse, so try it again as a quoted string. Users rarely quote a
-        // string such as `200/s` on a command line.
-        let quoted = read(&format!("{value:?}"));
-        quoted.map_err(|other| if wrong.expected == EXPECTED_STRING { other } else { wrong })
-    })?;
+
+    let parse_with = |value: &str| {
+        parse::read_ron::<Scenario>(path, &edit.apply(&ron, value))
+            .map_err(|report| Wording::new(&*report.message, &*report.expected))
+    };
+    let mut changed = match parse_with(value) {
+        Ok(changed) => changed,
+        // Try the value again as a quoted string. Users rarely quote a string such as `200/s` on a
+        // command line.
+        Err(error) => match parse_with(&format!("{value:?}")) {
+            Ok(changed) => changed,
+            // If the field takes a string, the missing quotes were not the real mistake.
+            Err(quoted_error) if error.expected == EXPECTED_STRING => return Err(quoted_error),
+            Err(_) => return Err(error),
+        },
+    };
+
+    // A service graph's node count follows its replicas, unless the override has changed `nodes`.
     if let ProtocolSpec::Mesh(spec) = &changed.protocol
         && changed.nodes == scenario.nodes
     {
@@ -230,8 +238,85 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
 /// Returns whether the text is exactly one RON value, such as `20` or `[db]`, with nothing after
 /// it.
 fn is_single_value(value: &str) -> bool {
-    let written = TokenizedScenario::new(value);
-    written.skip_value(0) == written.tokens.len()
+    let tokenized = TokenizedScenario::new(value);
+    tokenized.skip_value(ROOT) == tokenized.tokens.len()
+}
+
+/// Where and how to write an override's value into the text of a scenario.
+struct Edit<'a> {
+    /// The bytes to replace. The range is empty if a field is inserted.
+    range: Range<usize>,
+    /// The field to insert, if serialization omitted it.
+    new_field: Option<&'static str>,
+    /// The end of the path, which does not exist in the text yet. For `service.time = 5ms` in a
+    /// scenario with `service: None`, this is `["time"]`, and `None` becomes `(time: 5ms)`.
+    nested_fields: &'a [&'a str],
+}
+
+impl<'a> Edit<'a> {
+    /// Follows the `names` of a path as far as they exist in the text. There are three outcomes:
+    ///
+    /// - The whole path exists, and the edit replaces its value.
+    /// - The path reaches a `None`, and the edit replaces that with the remaining names, nested.
+    /// - The path names a valid field that serialization omitted, and the edit inserts it.
+    fn locate(
+        tokenized: &TokenizedScenario<'_>,
+        names: &'a [&'a str],
+    ) -> Result<Edit<'a>, Wording> {
+        let mut at = ROOT;
+        let mut nested_fields = names;
+        for &written_name in names {
+            // An optional setting that is `None` has no fields to enter.
+            if at != ROOT && tokenized.is_none(at) {
+                break;
+            }
+            nested_fields = &nested_fields[1..];
+
+            let is_service_time = means_service_time(tokenized, at, written_name);
+            let name = if is_service_time { SERVICE_TIME } else { written_name };
+            // If more names follow, the first must select a value that has fields.
+            let found = if at == ROOT && names.len() > 1 {
+                tokenized.enter_group(name)
+            } else {
+                tokenized.enter(at, name)
+            };
+            // A search for `service_time` also finds the legacy field, which must not be set. A
+            // field's name is two tokens before its value.
+            if let Ok(value) = found
+                && (!is_service_time || tokenized.token_text(value - 2) == SERVICE_TIME)
+            {
+                at = value;
+                continue;
+            }
+
+            if let Some(OmittedField { name, offset }) = tokenized.omitted_field(at, name) {
+                return Ok(Edit { range: offset..offset, new_field: Some(name), nested_fields });
+            }
+            // Fail if the name is unknown. Otherwise it matched only a legacy field.
+            found?;
+            break;
+        }
+        Ok(Edit { range: tokenized.range(at), new_field: None, nested_fields })
+    }
+
+    /// Returns `ron` with `value` written into it.
+    fn apply(&self, ron: &str, value: &str) -> String {
+        let mut replacement = value.to_owned();
+        for field in self.nested_fields.iter().rev() {
+            replacement = format!("({field}: {replacement})");
+        }
+        if let Some(field) = self.new_field {
+            replacement = format!("{field}: {replacement},");
+        }
+        [&ron[..self.range.start], &replacement, &ron[self.range.end..]].concat()
+    }
+}
+
+/// Returns whether `name` is either name for the service time of the value at token `at`. A service
+/// has both fields, and ignores `takes` if `service_time` is set, so an override sets the latter.
+fn means_service_time(tokenized: &TokenizedScenario<'_>, at: usize, name: &str) -> bool {
+    let is_either_name = name == LEGACY_SERVICE_TIME || same_name(name, SERVICE_TIME);
+    at != ROOT && is_either_name && tokenized.field(at, LEGACY_SERVICE_TIME).is_some()
 }
 
 #[cfg(test)]

@@ -1,4 +1,16 @@
-//! Scenario support for service graphs: instance names, fault targets, validation and clients.
+//! Scenario support for service graphs: instance names, fault targets, validation, mitigations and
+//! clients.
+//!
+//! A service graph (`Mesh`) is a list of named `parts`. A part is either a service, whose instances
+//! are nodes, or a *traffic source*: a group of external users with a request rate (`calls`), which
+//! runs as one client. A part's `needs` are its dependencies.
+//!
+//! `is_outside` is true for a traffic source. Of a dependency's fields, `tries` is `attempts` in a
+//! file, and `wait` is the delay before a retry. A part's `check` is its health check, `keeps` its
+//! cache, and `asks` its mix of request types.
+
+use std::cell::OnceCell;
+use std::ops::Range;
 
 use super::Scenario;
 use super::validate::Checked;
@@ -11,6 +23,7 @@ use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lab::parse::{Problem, Report, source_map};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::ProtocolSpec;
+use crate::protocols::mesh::config_value_types::PerTime;
 use crate::protocols::mesh::{
     InvalidGraph, Kind, MeshSpec, NeedSpec, PartSpec, PathSegment, ResolvedService, ServiceGraph,
     Stale,
@@ -31,8 +44,8 @@ impl Names {
     /// Collects the names of a scenario's service instances, clients and request types.
     pub fn of(scenario: &Scenario) -> Names {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return Names::default() };
-        let layout = ServiceGraph::new(spec);
-        Names { members: layout.members().collect(), request_types: layout.kinds.clone() }
+        let graph = ServiceGraph::new(spec);
+        Names { members: graph.members().collect(), request_types: graph.kinds.clone() }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -41,7 +54,12 @@ impl Names {
 
     /// Iterates over the addresses and their names.
     pub fn iter(&self) -> impl Iterator<Item = (Address, &str)> {
-        self.members.iter().map(|(who, name)| (*who, name.as_str()))
+        self.members.iter().map(|(address, name)| (*address, name.as_str()))
+    }
+
+    /// Iterates over the names of the instances, without those of the traffic sources.
+    pub(super) fn instances(&self) -> impl Iterator<Item = &str> {
+        self.iter().filter(|(address, _)| address.is_node()).map(|(_, name)| name)
     }
 
     /// Iterates over the names of services with several instances: `web` for `web.1`.
@@ -50,8 +68,8 @@ impl Names {
     }
 
     /// Returns the name of an instance or client.
-    pub fn name(&self, who: Address) -> Option<&str> {
-        self.iter().find(|(known, _)| *known == who).map(|(_, name)| name)
+    pub fn name(&self, address: Address) -> Option<&str> {
+        self.iter().find(|(known, _)| *known == address).map(|(_, name)| name)
     }
 
     /// Returns the service whose instances are exactly `nodes`.
@@ -62,39 +80,50 @@ impl Names {
 
     /// Resolves a name to one instance, or to all instances of a service.
     pub fn find(&self, name: &str) -> Vec<Address> {
-        let is_copy =
-            |known: &str| known.strip_prefix(name).is_some_and(|rest| rest.starts_with('.'));
-        let meant = self.iter().filter(|(_, known)| *known == name || is_copy(known));
-        meant.map(|(who, _)| who).collect()
+        let is_instance =
+            |known: &str| known.strip_prefix(name).is_some_and(|suffix| suffix.starts_with('.'));
+        self.iter()
+            .filter(|(_, known)| *known == name || is_instance(known))
+            .map(|(address, _)| address)
+            .collect()
     }
 
-    /// Turns a clause into a sentence. If it begins with one of these names, that keeps its case.
+    /// Turns a clause into a sentence. If its first word names a service, an instance or a client,
+    /// that word is not capitalised.
     pub(crate) fn sentence(&self, clause: &str) -> String {
         english::sentence_with_names(clause, |word| !self.find(word).is_empty())
     }
 
     /// Rewrites key reads in `text` as request type names, for example `read k2` as `checkout
-    /// request`. A service graph represents each request type internally as a read of one key.
+    /// request`. A service graph represents each request type internally as a read of one key. A
+    /// read of the default type becomes just `request`.
     pub(crate) fn name_requests(&self, text: &str) -> String {
-        let (mut named, mut rest) = (String::new(), text);
-        let find = |text: &str| {
-            let forms = ["request: read k", "read of k", "read k"].into_iter();
-            forms.filter_map(|form| text.find(form).map(|at| (at, at + form.len()))).min()
-        };
-        while let Some((start, digits)) = find(rest) {
-            let after = rest[digits..].trim_start_matches(|c: char| c.is_ascii_digit());
-            if let Ok(key) = rest[digits..rest.len() - after.len()].parse() {
-                let kind = usize::from(Kind::of(Op::Read { key }).0).checked_sub(1);
-                let kind = kind.and_then(|kind| self.request_types.get(kind));
-                named.push_str(&rest[..start]);
-                named.extend(kind.map(|kind| format!("{kind} ")));
-                named.push_str("request");
+        let mut result = String::new();
+        let mut unread = text;
+        while let Some(phrase) = find_read_phrase(unread) {
+            let after_key = unread[phrase.end..].trim_start_matches(|c: char| c.is_ascii_digit());
+            let key_end = unread.len() - after_key.len();
+            if let Ok(key) = unread[phrase.end..key_end].parse() {
+                result.push_str(&unread[..phrase.start]);
+                if let Some(request_type) = self.request_type(key) {
+                    result.push_str(request_type);
+                    result.push(' ');
+                }
+                result.push_str("request");
             } else {
-                named.push_str(&rest[..rest.len() - after.len()]);
+                result.push_str(&unread[..key_end]);
             }
-            rest = after;
+            unread = after_key;
         }
-        named + rest
+        result + unread
+    }
+
+    /// Returns the name of the request type that a read of `key` stands for.
+    fn request_type(&self, key: u64) -> Option<&str> {
+        // Named types are numbered from 1. Type 0 is the default, which has no name.
+        let Kind(number) = Kind::of(Op::Read { key });
+        let index = usize::from(number).checked_sub(1)?;
+        self.request_types.get(index).map(String::as_str)
     }
 
     /// Replaces the addresses in a text with names: `n4 is slow` becomes `db is slow`.
@@ -105,19 +134,35 @@ impl Names {
         // Treat `-` and `_` as word characters, so that a fragment of a replay token is not
         // mistaken for an address such as `n4`.
         let in_word = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-        let mut description = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some(start) = rest.find(in_word) {
-            let length = rest[start..].find(|c| !in_word(c)).unwrap_or(rest.len() - start);
-            let (before, word) = (&rest[..start], &rest[start..start + length]);
-            let is_address = word.starts_with(['n', 'c', 'm']);
-            let who = word.parse().ok().filter(|_| is_address);
-            description.push_str(before);
-            description.push_str(who.and_then(|who| self.name(who)).unwrap_or(word));
-            rest = &rest[start + length..];
+        let mut result = String::with_capacity(text.len());
+        let mut unread = text;
+        while let Some(start) = unread.find(in_word) {
+            let (before, from_word) = unread.split_at(start);
+            let length = from_word.find(|c| !in_word(c)).unwrap_or(from_word.len());
+            let (word, after) = from_word.split_at(length);
+            result.push_str(before);
+            result.push_str(self.name_for_word(word).unwrap_or(word));
+            unread = after;
         }
-        description + rest
+        result + unread
     }
+
+    /// Returns the name for a word that is an address, such as `n4`.
+    fn name_for_word(&self, word: &str) -> Option<&str> {
+        // Only the address of a node, a client or a monitor can have a name.
+        if !word.starts_with(['n', 'c', 'm']) {
+            return None;
+        }
+        self.name(word.parse().ok()?)
+    }
+}
+
+/// Finds the first phrase that describes a read. The range ends where the key's number starts.
+fn find_read_phrase(text: &str) -> Option<Range<usize>> {
+    ["request: read k", "read of k", "read k"]
+        .into_iter()
+        .filter_map(|phrase| text.find(phrase).map(|start| start..start + phrase.len()))
+        .min_by_key(|range| range.start)
 }
 
 impl Scenario {
@@ -138,8 +183,8 @@ impl Scenario {
     pub fn clients(&self) -> u16 {
         match &self.protocol {
             ProtocolSpec::Mesh(spec) => {
-                let outside = spec.parts.iter().filter(|(_, part)| part.calls.is_some());
-                outside.count() as u16
+                let sources = spec.parts.iter().filter(|(_, part)| part.calls.is_some());
+                sources.count() as u16
             }
             _ => self.workload.count(),
         }
@@ -172,205 +217,282 @@ pub(crate) fn resolve_targets(scenario: &Scenario, fault: &FaultSpec) -> FaultSp
         return fault.clone();
     }
     let names = Names::of(scenario);
-    let find = |name: &str| name.parse().map_or_else(|_| names.find(name), |who| vec![who]);
-    fault.clone().aimed(|target| {
-        let Target::Named(called) = target else { return None };
-        let unknown = called.iter().filter(|name| find(name).is_empty()).cloned();
-        let unknown: Vec<String> = unknown.collect();
-        let members: Vec<Address> = called.iter().flat_map(|name| find(name)).collect();
-        Some(match members[..] {
-            _ if !unknown.is_empty() => Target::Named(unknown),
-            [one] => Target::Node(one),
-            _ => Target::Nodes(members),
-        })
+    fault.clone().aimed(|target| match target {
+        Target::Named(written) => Some(resolve_names(&names, written)),
+        _ => None,
     })
 }
 
-/// Reports the first unknown name among a fault's targets, if the scenario is a service graph.
+/// Converts a list of service names, instance names and addresses to a target. If any of them is
+/// unknown, returns a `Target::Named` with only the unknown ones.
+fn resolve_names(names: &Names, written: &[String]) -> Target {
+    let mut members = Vec::new();
+    let mut unknown = Vec::new();
+    for name in written {
+        let addresses = match name.parse() {
+            Ok(address) => vec![address],
+            Err(_) => names.find(name),
+        };
+        if addresses.is_empty() {
+            unknown.push(name.clone());
+        }
+        members.extend(addresses);
+    }
+
+    if !unknown.is_empty() {
+        return Target::Named(unknown);
+    }
+    match members[..] {
+        [node] => Target::Node(node),
+        _ => Target::Nodes(members),
+    }
+}
+
+/// Reports a fault's target that is a traffic source or an unknown name, if the scenario is a
+/// service graph. The targets must have been through `resolve_targets`.
 pub(super) fn unknown_target(
     scenario: &Scenario,
     fault: &FaultSpec,
     path: &[Step],
 ) -> Option<Problem> {
     let names = Names::of(scenario);
+    if names.is_empty() {
+        return None;
+    }
+    let mut known: Vec<&str> = names.instances().collect();
+    let expected = one_of(&known);
+
     let targets = match fault.inner().target() {
         Some(Target::Node(node)) => std::slice::from_ref(node),
         Some(Target::Nodes(nodes)) => nodes,
         _ => &[],
     };
-    if let Some((_, source)) = names.iter().find(|(who, _)| !who.is_node() && targets.contains(who))
-    {
-        let services: Vec<&str> = names.iter().filter(|it| it.0.is_node()).map(|it| it.1).collect();
-        return Some(Problem::at(
-            path,
-            format!("`{source}` is a traffic source"),
-            one_of(&services),
-        ));
+    for (address, name) in names.iter() {
+        if !address.is_node() && targets.contains(&address) {
+            return Some(Problem::at(path, format!("`{name}` is a traffic source"), expected));
+        }
     }
-    let name = names.iter().next().and_then(|_| {
-        let named = std::cell::RefCell::new(None);
-        let _ = fault.clone().aimed(|target| {
-            if let Target::Named(unknown) = target {
-                named.borrow_mut().get_or_insert_with(|| unknown[0].clone());
-            }
-            None
-        });
-        named.into_inner()
-    })?;
-    let mut known: Vec<&str> =
-        names.iter().filter(|it| it.0.is_node()).map(|(_, name)| name).collect();
-    let expected = one_of(&known);
+
+    let name = first_unresolved_name(fault)?;
     known.extend(names.replicated_services());
-    let message = format!("there is no service called `{name}`");
-    let mut problem = Problem::at(path, message, expected);
-    problem.help = did_you_mean(&name, &known);
-    Some(problem)
+    let problem = Problem::at(path, format!("there is no service called `{name}`"), expected);
+    Some(Problem { help: did_you_mean(&name, &known), ..problem })
+}
+
+fn first_unresolved_name(fault: &FaultSpec) -> Option<String> {
+    // `aimed` serves only to visit every target. Its callback is an `Fn`, hence the cell.
+    let first = OnceCell::new();
+    let _ = fault.clone().aimed(|target| {
+        if let Target::Named(unknown) = target {
+            first.get_or_init(|| unknown[0].clone());
+        }
+        None
+    });
+    first.into_inner()
 }
 
 /// Validates a service graph, and reports any error at the path of the offending value in the
 /// scenario file.
 pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
-    spec.fits().map_err(|misfit| {
-        let InvalidGraph { path, message, expected, unknown } = misfit;
-        let step = |place: &PathSegment| match *place {
-            PathSegment::Entry(number) => Entry(number),
-            PathSegment::Item(number) => Item(number),
-            PathSegment::Field(name) => Field(name),
-        };
-        let inside: Vec<Step> = path.iter().map(step).collect();
-        let path = [&[Field("protocol"), Item(0)], &inside[..]].concat();
-        let mut problem = Problem::at(&path, message, expected);
-        problem.help = unknown.and_then(|(found, known)| {
-            did_you_mean(&found, &known.iter().map(String::as_str).collect::<Vec<_>>())
-        });
-        problem
-    })
+    let Err(InvalidGraph { path: segments, message, expected, unknown }) = spec.fits() else {
+        return Ok(());
+    };
+    let mut path = vec![Field("protocol"), Item(0)];
+    path.extend(segments.iter().map(|segment| match *segment {
+        PathSegment::Entry(index) => Entry(index),
+        PathSegment::Item(index) => Item(index),
+        PathSegment::Field(name) => Field(name),
+    }));
+
+    let mut problem = Problem::at(&path, message, expected);
+    if let Some((found, known)) = unknown {
+        let known: Vec<&str> = known.iter().map(String::as_str).collect();
+        problem.help = did_you_mean(&found, &known);
+    }
+    Err(problem)
 }
 
 /// Default number of workers per service.
 const DEFAULT_WORKERS: u32 = 200;
+/// The queue capacity that is suggested in place of a larger one.
+pub(super) const SHORT_QUEUE: u32 = 20;
 
 /// Lists setting overrides that often mitigate an outage, by raising a limit (such as a pool size)
 /// or by reducing amplification (such as retries). One entry may change several settings.
 pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
-    let mut tried = Vec::new();
-    let mut tries = Vec::new();
+    let mut mitigations = Vec::new();
+    let mut disabled_retries = Vec::new();
     for (name, part) in spec.parts.iter() {
-        for (need, how) in part.needs.iter() {
-            if part.calls.is_none() && how.pool < NeedSpec::default().pool {
-                tried.push(format!("{name}.{need}.pool = {}", how.pool * 2));
+        let is_service = part.calls.is_none();
+        for (callee, dependency) in part.needs.iter() {
+            // Double a connection pool that the scenario has made smaller than the default.
+            if is_service && dependency.pool < NeedSpec::default().pool {
+                mitigations.push(format!("{name}.{callee}.pool = {}", dependency.pool * 2));
             }
-            if how.tries > 1 {
-                tries.push(format!("{name}.{need}.attempts = 1"));
+            if dependency.tries > 1 {
+                disabled_retries.push(format!("{name}.{callee}.attempts = 1"));
             }
         }
-        tried.extend(amplification_fixes(spec, name, part));
+        mitigations.extend(amplification_fixes(spec, name, part));
+        // For a service with few workers, try twice as many, and separately a short queue.
         if part.workers < DEFAULT_WORKERS {
-            tried.push(format!("{name}.workers = {}", part.workers * 2));
-            tried.extend((part.queue > 20).then(|| format!("{name}.queue = 20")));
+            mitigations.push(format!("{name}.workers = {}", part.workers * 2));
+            if part.queue > SHORT_QUEUE {
+                mitigations.push(format!("{name}.queue = {SHORT_QUEUE}"));
+            }
         }
         if let Some(cache) = &part.keeps {
-            let other = if cache.stale == Stale::Serve { "Refuse" } else { "Serve" };
-            tried.push(format!("{name}.cache.stale = {other}"));
+            let other_policy = if cache.stale == Stale::Serve { "Refuse" } else { "Serve" };
+            mitigations.push(format!("{name}.cache.stale = {other_policy}"));
         }
     }
-    // Each entry of `tries` is an override that disables retries for one dependency. Remove the
-    // last entry, so that one layer of the service graph still retries.
-    tries.pop();
-    if !tries.is_empty() {
-        tried.push(tries.join(", "));
+
+    // Leave out the last dependency, so that one layer of the service graph still retries.
+    disabled_retries.pop();
+    if !disabled_retries.is_empty() {
+        mitigations.push(disabled_retries.join(", "));
     }
-    tried
+    mitigations
 }
 
 /// Lists overrides that turn off or reduce the service's risky settings: those known to amplify a
 /// small fault into an outage.
 fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
-    let (check, liveness) = (&part.check, part.liveness.as_ref());
-    let mut probes = Vec::new();
-    for (field, depends_on, uses_worker) in
-        [("health_check", check.dependencies(), check.uses_worker)]
-            .into_iter()
-            .chain(liveness.map(|probe| ("liveness", &probe.depends_on[..], probe.uses_worker)))
-    {
-        probes.extend((!depends_on.is_empty()).then(|| format!("{name}.{field}.depends_on = []")));
-        probes.extend(uses_worker.then(|| format!("{name}.{field}.uses_worker = false")));
+    let mut fixes = Vec::new();
+    let probe_settings = shallow_probe_settings(name, part);
+    if !probe_settings.is_empty() {
+        fixes.push(probe_settings.join(", "));
     }
-    let mut changes = Vec::from_iter((!probes.is_empty()).then(|| probes.join(", ")));
-    let mut add = |applies: bool, setting: String| {
-        changes.extend(applies.then(|| format!("{name}.{setting}")));
-    };
-    // A real request fails at every instance if a dependency does.
-    add(
-        check.sends_request() && !part.needs.0.is_empty(),
-        "health_check.sends_request = false".to_owned(),
-    );
-    let is_early = liveness.is_some_and(|it| it.initial_delay < part.startup);
-    add(is_early, format!("liveness.initial_delay = {}", part.startup));
-    add(part.balancer == Balancer::LeastRequest, "balancer = RoundRobin".to_owned());
+    // A health check that sends a real request fails at every instance if a dependency fails.
+    if part.check.sends_request() && !part.needs.0.is_empty() {
+        fixes.push(format!("{name}.health_check.sends_request = false"));
+    }
+    // A liveness probe that begins before startup has finished can restart a healthy instance.
+    if part.liveness.as_ref().is_some_and(|probe| probe.initial_delay < part.startup) {
+        fixes.push(format!("{name}.liveness.initial_delay = {}", part.startup));
+    }
+    // An instance that fails quickly has the fewest open requests, so it attracts more.
+    if part.balancer == Balancer::LeastRequest {
+        fixes.push(format!("{name}.balancer = RoundRobin"));
+    }
+    // A message is delivered again if processing it outlasts the visibility timeout.
     if let Some(queue) = &part.message_queue {
         let longer = Span(queue.visibility_timeout.0 * 4);
-        add(true, format!("message_queue.visibility_timeout = {longer}"));
+        fixes.push(format!("{name}.message_queue.visibility_timeout = {longer}"));
     }
-    for (callee, how) in part.needs.iter() {
-        let Some(called) = spec.parts.get(callee) else { continue };
-        add(how.hold_connection, format!("{callee}.hold_connection = false"));
-        // Compute the connection pool size at which all of this service's instances together use at
-        // most half of the dependency's `max_connections`. The rest is left for other callers.
-        let share =
-            called.max_connections.map(|it| (it / 2 / u32::from(part.max_instances())).max(1));
-        if let Some(share) = share.filter(|share| part.calls.is_none() && *share < how.pool) {
-            add(true, format!("{callee}.pool = {share}"));
+    for (callee_name, dependency) in part.needs.iter() {
+        if let Some(callee) = spec.parts.get(callee_name) {
+            let path = format!("{name}.{callee_name}");
+            fixes.extend(dependency_fixes(&path, part, dependency, callee));
         }
-        let has_backlog = called.queue / 10 > called.workers && how.deadline.is_none();
-        let total = Span(how.timeout.0 * u64::from(how.tries));
-        add(part.calls.is_some() && has_backlog, format!("{callee}.deadline = {total}"));
     }
-    changes
+    fixes
 }
 
-/// Creates one client for each entry of the service graph that represents external users.
-pub(crate) fn users(layout: &ServiceGraph) -> Vec<Users> {
-    let outside = layout.parts.iter().filter(|part| part.is_outside());
-    let client = |part: &ResolvedService| {
-        let gap = part
-            .spec
-            .calls
-            .map_or(Span::LONGEST, crate::protocols::mesh::config_value_types::PerTime::gap);
-        let needs = part.needs.iter().enumerate();
-        let asked = needs.map(|(at, place)| client_dependency(part, at, &layout.parts[*place]));
-        let asks = part.spec.asks.iter().filter_map(|(name, share)| {
-            let place = layout.kinds.iter().position(|kind| kind == name)?;
-            Some((Kind(place as u8 + 1).op(), share.as_ppm()))
-        });
-        Users::new(part.first, gap, asked.collect(), asks.collect())
-    };
-    outside.map(client).collect()
+/// Lists the overrides that make a service's health check and liveness probe independent of its
+/// dependencies and its workers.
+fn shallow_probe_settings(name: &str, part: &PartSpec) -> Vec<String> {
+    let mut settings = Vec::new();
+    if !part.check.dependencies().is_empty() {
+        settings.push(format!("{name}.health_check.depends_on = []"));
+    }
+    if part.check.uses_worker {
+        settings.push(format!("{name}.health_check.uses_worker = false"));
+    }
+    if let Some(probe) = &part.liveness {
+        if !probe.depends_on.is_empty() {
+            settings.push(format!("{name}.liveness.depends_on = []"));
+        }
+        if probe.uses_worker {
+            settings.push(format!("{name}.liveness.uses_worker = false"));
+        }
+    }
+    settings
 }
 
-fn client_dependency(who: &ResolvedService, at: usize, target: &ResolvedService) -> CalledService {
-    let need = who.need(at);
+/// Like `amplification_fixes`, for the dependency at `path`, such as `api.db`.
+fn dependency_fixes(
+    path: &str,
+    caller: &PartSpec,
+    dependency: &NeedSpec,
+    callee: &PartSpec,
+) -> Vec<String> {
+    let is_traffic_source = caller.calls.is_some();
+    let mut fixes = Vec::new();
+    if dependency.hold_connection {
+        fixes.push(format!("{path}.hold_connection = false"));
+    }
+    if let Some(max_connections) = callee.max_connections {
+        // With this pool size, all of the caller's instances together use at most half of the
+        // connections. The rest is left for other callers.
+        let pool = (max_connections / 2 / u32::from(caller.max_instances())).max(1);
+        if !is_traffic_source && pool < dependency.pool {
+            fixes.push(format!("{path}.pool = {pool}"));
+        }
+    }
+    // In a queue of over ten requests per worker, a request can outlast its user. A deadline that
+    // covers all attempts lets the service drop such a request.
+    let has_long_queue = callee.queue / 10 > callee.workers;
+    if is_traffic_source && has_long_queue && dependency.deadline.is_none() {
+        let all_attempts = Span(dependency.timeout.0 * u64::from(dependency.tries));
+        fixes.push(format!("{path}.deadline = {all_attempts}"));
+    }
+    fixes
+}
+
+/// Creates one client for each traffic source.
+pub(crate) fn users(graph: &ServiceGraph) -> Vec<Users> {
+    let sources = graph.parts.iter().filter(|part| part.is_outside());
+    sources.map(|source| client(graph, source)).collect()
+}
+
+/// Creates the client that sends the requests of one traffic source.
+fn client(graph: &ServiceGraph, source: &ResolvedService) -> Users {
+    let request_gap = source.spec.calls.map_or(Span::LONGEST, PerTime::gap);
+
+    let mut services = Vec::new();
+    for (index, &callee) in source.needs.iter().enumerate() {
+        services.push(called_service(source.need(index), &graph.parts[callee]));
+    }
+
+    let mut request_mix = Vec::new();
+    for (name, share) in source.spec.asks.iter() {
+        if let Some(index) = graph.kinds.iter().position(|kind| kind == name) {
+            // Named request types are numbered from 1. Each share is in parts per million.
+            request_mix.push((Kind(index as u8 + 1).op(), share.as_ppm()));
+        }
+    }
+    Users::new(source.first, request_gap, services, request_mix)
+}
+
+fn called_service(dependency: &NeedSpec, callee: &ResolvedService) -> CalledService {
     CalledService {
-        copies: target.load_balancer(),
-        within: target.spec.check.within(),
-        timeout: need.timeout,
-        times: need.times.split(),
-        optional: need.optional,
-        retry: need.retry(),
-        breaker: need.breaker(),
+        copies: callee.load_balancer(),
+        within: callee.spec.check.within(),
+        timeout: dependency.timeout,
+        times: dependency.times.split(),
+        optional: dependency.optional,
+        retry: dependency.retry(),
+        breaker: dependency.breaker(),
     }
 }
 
 /// Returns an upper bound on how long a client waits for one request, including retries.
 pub(super) fn client_deadline(spec: &MeshSpec) -> Span {
-    let outside = spec.parts.iter().filter(|(_, part)| part.calls.is_some());
-    let waits = outside.map(|(_, part)| {
-        let each = part.needs.iter();
-        each.fold(Span::ZERO, |sum, (_, need)| {
-            let waits = need.wait.0.saturating_mul(1 << need.tries.min(16));
-            let all = Span(need.timeout.0.saturating_mul(u64::from(need.tries)) + waits);
-            sum + need.deadline.map_or(all, |deadline| deadline.min(all))
-        })
-    });
-    waits.max().unwrap_or_default()
+    let mut longest = Span::ZERO;
+    for (_, source) in spec.parts.iter().filter(|(_, part)| part.calls.is_some()) {
+        let waits = source.needs.iter().map(|(_, dependency)| longest_wait(dependency));
+        longest = longest.max(waits.fold(Span::ZERO, |sum, wait| sum + wait));
+    }
+    longest
+}
+
+/// Returns an upper bound on how long a call to one dependency takes, including retries.
+fn longest_wait(dependency: &NeedSpec) -> Span {
+    let timeouts = dependency.timeout.0.saturating_mul(u64::from(dependency.tries));
+    // The retry delay at most doubles each time, so the delays add up to less than `wait *
+    // 2^tries`. The exponent is capped to keep the shift in range.
+    let backoff = dependency.wait.0.saturating_mul(1 << dependency.tries.min(16));
+    let total = Span(timeouts + backoff);
+    dependency.deadline.map_or(total, |deadline| deadline.min(total))
 }

@@ -3,25 +3,34 @@
 //! A user's file names a built-in scenario without saying which release it was written for. If the
 //! scenario has changed since, the file can be read again with each name *pinned* to a release, as
 //! in `Named("facebook-2021@0.3.0")`. A file may also have such a name itself.
+//!
+//! `FORMER` holds the replaced texts of built-in scenarios, the most recently replaced first.
+
+use itertools::Itertools;
 
 use super::builtin::{self, FORMER};
 use crate::lab::parse::source_map::{self, Kind};
 
-/// Each release, newest first, with the number of entries at the start of `FORMER` that have been
-/// replaced since.
-const RELEASES: [(&str, usize); 7] = [
-    ("0.7.0", 0),
-    ("0.6.0", 0),
-    ("0.5.0", 0),
-    ("0.4.0", 1),
-    ("0.3.0", 2),
-    ("0.2.0", 15),
-    ("0.1.0", 16),
+struct Release {
+    version: &'static str,
+    /// Number of entries at the start of `FORMER` that have been replaced since this release.
+    replaced_since: usize,
+}
+
+/// All releases, newest first.
+const RELEASES: [Release; 7] = [
+    Release { version: "0.7.0", replaced_since: 0 },
+    Release { version: "0.6.0", replaced_since: 0 },
+    Release { version: "0.5.0", replaced_since: 0 },
+    Release { version: "0.4.0", replaced_since: 1 },
+    Release { version: "0.3.0", replaced_since: 2 },
+    Release { version: "0.2.0", replaced_since: 15 },
+    Release { version: "0.1.0", replaced_since: 16 },
 ];
 
 /// Lists the releases to which a name can be pinned.
 pub(crate) fn releases() -> impl Iterator<Item = &'static str> {
-    RELEASES.iter().map(|(release, _)| *release)
+    RELEASES.iter().map(|release| release.version)
 }
 
 /// Splits a scenario's name from the release to which it is pinned, if any.
@@ -31,34 +40,44 @@ pub(crate) fn split(name: &str) -> (&str, Option<&str>) {
 
 /// Returns the text of a built-in scenario in a release, or `None` if either is unknown.
 pub(crate) fn find(name: &str, release: &str) -> Option<&'static str> {
-    let (_, replaced) = RELEASES.iter().find(|(known, _)| *known == release)?;
-    let former = FORMER[..*replaced].iter().rfind(|(known, _)| *known == name);
+    let release = RELEASES.iter().find(|known| known.version == release)?;
+    // If the scenario was replaced several times since the release, the release had the oldest of
+    // those texts, which is the last.
+    let former = FORMER[..release.replaced_since].iter().rfind(|(known, _)| *known == name);
     former.map(|(_, text)| *text).or_else(|| builtin::find(name))
 }
 
-/// Finds the names in a file whose scenarios have changed, each with the offset of its end.
-fn changed_names(text: &str) -> Vec<(&str, usize)> {
-    let tokens: Vec<_> = source_map::tokens(text).collect();
-    let mut names = Vec::new();
-    for window in tokens.windows(3) {
-        let (variant, quoted) = (&text[window[0].range.clone()], &text[window[2].range.clone()]);
-        if !["Named", "WhatIf"].contains(&variant) || window[2].kind != Kind::Quoted {
+/// A place where a file names a built-in scenario.
+struct Reference<'a> {
+    name: &'a str,
+    /// Byte offset of the end of the name, before its closing quote.
+    end: usize,
+}
+
+/// Finds each `Named("…")` or `WhatIf("…", …)` in a file whose scenario has changed.
+fn references_to_changed(text: &str) -> Vec<Reference<'_>> {
+    let mut references = Vec::new();
+    for (variant, _bracket, argument) in source_map::tokens(text).tuple_windows() {
+        let names_scenario = matches!(&text[variant.range], "Named" | "WhatIf");
+        if !names_scenario || argument.kind != Kind::Quoted {
             continue;
         }
+        let quoted = &text[argument.range.clone()];
         let name = quoted.trim_matches(source_map::is_quote);
-        if FORMER.iter().any(|(known, _)| *known == name) {
-            let end = quoted.trim_end_matches(source_map::is_quote).len();
-            names.push((name, window[2].range.start + end));
+        if FORMER.iter().any(|(changed, _)| *changed == name) {
+            let end = argument.range.start + quoted.trim_end_matches(source_map::is_quote).len();
+            references.push(Reference { name, end });
         }
     }
-    names
+    references
 }
 
 /// Returns a file's text with each changed scenario pinned to a release.
 pub(crate) fn pin(text: &str, release: &str) -> String {
     let mut pinned = text.to_owned();
-    for (_, end) in changed_names(text).into_iter().rev() {
-        pinned.insert_str(end, &format!("@{release}"));
+    // Insert from the end, so that the remaining offsets stay valid.
+    for reference in references_to_changed(text).into_iter().rev() {
+        pinned.insert_str(reference.end, &format!("@{release}"));
     }
     pinned
 }
@@ -66,7 +85,7 @@ pub(crate) fn pin(text: &str, release: &str) -> String {
 /// A file as one release would have understood it.
 #[derive(Debug)]
 #[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only `check` reports it"))]
-pub(crate) struct Reading {
+pub(crate) struct PinnedVersion {
     pub release: &'static str,
     /// The changed scenarios that the file names.
     pub names: Vec<String>,
@@ -76,22 +95,29 @@ pub(crate) struct Reading {
 
 /// Lists the different ways in which the releases understand a file, newest first. It is empty if
 /// the file names no scenario that has changed.
-pub(crate) fn readings(text: &str) -> Vec<Reading> {
+pub(crate) fn pinned_versions(text: &str) -> Vec<PinnedVersion> {
     let mut names: Vec<String> = Vec::new();
-    for (name, _) in changed_names(text) {
+    for Reference { name, .. } in references_to_changed(text) {
         if !names.iter().any(|known| known == name) {
             names.push(name.to_owned());
         }
     }
-    let (mut readings, mut newer) = (Vec::new(), Vec::new());
+
+    let mut versions = Vec::new();
+    let mut newer_scenarios = Vec::new();
     for release in releases() {
         let scenarios: Vec<_> = names.iter().map(|name| find(name, release)).collect();
-        if scenarios != newer {
-            readings.push(Reading { release, names: names.clone(), text: pin(text, release) });
+        // Skip a release whose texts of these scenarios are the same as in the next newer one.
+        if scenarios != newer_scenarios {
+            versions.push(PinnedVersion {
+                release,
+                names: names.clone(),
+                text: pin(text, release),
+            });
         }
-        newer = scenarios;
+        newer_scenarios = scenarios;
     }
-    readings
+    versions
 }
 
 /// Reads a file with `read`. If it is invalid with today's scenarios, reads it as an earlier
@@ -101,7 +127,7 @@ pub(crate) fn read_current_or_former<T, E>(
     read: impl Fn(&str) -> Result<T, E>,
 ) -> Result<T, E> {
     read(text).or_else(|error| {
-        readings(text).iter().find_map(|reading| read(&reading.text).ok()).ok_or(error)
+        pinned_versions(text).iter().find_map(|version| read(&version.text).ok()).ok_or(error)
     })
 }
 
@@ -111,7 +137,7 @@ mod tests {
 
     #[test]
     fn the_oldest_release_reaches_every_former_scenario() {
-        assert_eq!(RELEASES[RELEASES.len() - 1].1, FORMER.len());
+        assert_eq!(RELEASES[RELEASES.len() - 1].replaced_since, FORMER.len());
         for (name, text) in FORMER {
             assert!(releases().any(|release| find(name, release) == Some(text)), "{name}");
         }
@@ -128,7 +154,7 @@ mod tests {
             .replace(r#" "pbft-steady" "#, r#" "pbft-steady@0.2.0" "#)
             .replace("“facebook-2021”", "“facebook-2021@0.2.0”");
         assert_eq!(pin(text, "0.2.0"), expected);
-        let releases = |text| readings(text).iter().map(|it| it.release).collect::<Vec<_>>();
+        let releases = |text| pinned_versions(text).iter().map(|it| it.release).collect::<Vec<_>>();
         assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.7.0", "0.3.0", "0.1.0"]);
         assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.7.0", "0.2.0"]);
         assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.7.0", "0.4.0"]);

@@ -1,4 +1,11 @@
-//! Finds the value that a setting's path refers to in the text of a scenario.
+//! Finds the value that a setting's path, such as `api.db.pool`, refers to in the text of a
+//! scenario. A value is identified by the index of its first token, usually called `at`.
+//!
+//! The lookups, from the narrowest to the widest:
+//!
+//! - `field` finds a direct child by its exact name.
+//! - `enter` resolves one name of a path. It accepts other spellings and skips `OMITTABLE_FIELDS`.
+//! - `find` resolves a whole path.
 
 use std::ops::Range;
 
@@ -6,9 +13,12 @@ use super::Scenario;
 use crate::lab::parse;
 use crate::lab::parse::source_map::{Kind, Token};
 use crate::lab::parse::translate_ron_errors::{Wording, did_you_mean, one_of, same_name};
-use crate::lab::parse::{former_names, source_map};
+use crate::lab::parse::{AcceptedFields, former_names, source_map};
 use crate::mechanisms::setting_id;
 use crate::protocols::mesh::renamed_fields;
+
+/// The first token of the top-level value: the scenario itself.
+pub(super) const ROOT: usize = 0;
 
 /// Fields that a path may omit: `api.db` is `protocol.api.needs.db`, and `slow.by` is
 /// `faults.slow.fault.by`.
@@ -22,6 +32,13 @@ pub(crate) struct TokenizedScenario<'a> {
     pub tokens: Vec<Token>,
 }
 
+/// A valid field that serialization omitted, because it has its default value.
+pub(super) struct OmittedField {
+    pub name: &'static str,
+    /// The byte offset in the RON text at which to insert the field.
+    pub offset: usize,
+}
+
 impl<'a> TokenizedScenario<'a> {
     pub fn new(text: &'a str) -> TokenizedScenario<'a> {
         TokenizedScenario { text, tokens: source_map::tokens(text).collect() }
@@ -31,29 +48,31 @@ impl<'a> TokenizedScenario<'a> {
     pub fn find(&self, path: &str) -> Option<usize> {
         let mut names = path.split('.').map(str::trim);
         let first = names.next()?;
-        let mut at =
-            if path.contains('.') { self.enter_group(first) } else { self.enter(0, first) }.ok()?;
+        let found =
+            if path.contains('.') { self.enter_group(first) } else { self.enter(ROOT, first) };
+        let mut at = found.ok()?;
         for name in names {
             at = self.enter(at, name).ok()?;
         }
         Some(at)
     }
 
-    /// Like `enter` at the top level, for a name that more names follow. A plain setting of the
-    /// protocol does not hide the fields of the scenario's namesake.
+    /// Like `enter`, for the first name of a path that has several, such as `service` in
+    /// `service.time`. The value must have fields for the path to go on. So if `enter` finds one
+    /// without any, the scenario's own field of that name is used instead, if there is one.
     pub fn enter_group(&self, name: &str) -> Result<usize, Wording> {
-        let value = self.enter(0, name)?;
-        let namesake = self.fields(0).into_iter().find(|(known, _)| known == name);
-        Ok(match namesake {
-            Some((_, own)) if self.fields(value).is_empty() => own,
-            _ => value,
-        })
+        let value = self.enter(ROOT, name)?;
+        match self.field(ROOT, name) {
+            Some(scenario_field) if self.fields(value).is_empty() => Ok(scenario_field),
+            _ => Ok(value),
+        }
     }
 
     fn kind(&self, at: usize) -> Option<Kind> {
         self.tokens.get(at).map(|token| token.kind)
     }
 
+    /// Returns the text of a token, without quotes.
     pub fn token_text(&self, at: usize) -> &str {
         self.tokens.get(at).map_or("", |token| self.text[token.range.clone()].trim_matches('"'))
     }
@@ -62,11 +81,11 @@ impl<'a> TokenizedScenario<'a> {
         self.token_text(at) == "None"
     }
 
-    /// Lists the fields or items of the value that starts at token `at`, as pairs of name and first
-    /// token index. A list item is named by its `id` field, or else by its position, counted from
-    /// 1.
-    pub fn fields(&self, at: usize) -> Vec<(String, usize)> {
-        let open = at + usize::from(self.kind(at) == Some(Kind::Word));
+    /// Lists the fields or items of the value that starts at token `at`. A list item is named by
+    /// its `id` field, or else by its position, counted from 1.
+    pub fn fields(&self, at: usize) -> Vec<NamedValue> {
+        let has_name = self.kind(at) == Some(Kind::Word);
+        let open = if has_name { at + 1 } else { at };
         let Some(Kind::Punctuation(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
             return Vec::new();
         };
@@ -75,35 +94,54 @@ impl<'a> TokenizedScenario<'a> {
         if bracket == '(' && matches!(self.kind(open + 1), Some(Kind::Punctuation('(' | '{'))) {
             return self.fields(open + 1);
         }
-        let (mut fields, mut next) = (Vec::new(), open + 1);
+
+        let mut fields = Vec::new();
+        let mut next = open + 1;
         while !matches!(self.kind(next), None | Some(Kind::Punctuation(')' | '}' | ']'))) {
-            let value = if bracket == '[' { next } else { next + 2 };
-            let name = if bracket == '[' {
-                let id = self.fields(next).into_iter().find(|(name, _)| name == "id");
-                id.map_or_else(
-                    || (fields.len() + 1).to_string(),
-                    |(_, id)| self.token_text(id).into(),
-                )
+            // A child is a list item or `name: value`. Anything else, as in `Fixed("5ms")`, has no
+            // name by which a path could select it.
+            let (name, value) = if bracket == '[' {
+                (self.item_name(next, fields.len()), next)
             } else if self.kind(next + 1) == Some(Kind::Punctuation(':')) {
-                self.token_text(next).to_owned()
+                (self.token_text(next).to_owned(), next + 2)
             } else {
                 break;
             };
-            fields.push((name, value));
+            fields.push(NamedValue { name, value });
+
             next = self.skip_value(value);
-            next += usize::from(self.kind(next) == Some(Kind::Punctuation(',')));
+            if self.kind(next) == Some(Kind::Punctuation(',')) {
+                next += 1;
+            }
         }
         fields
     }
 
+    /// Returns the name of the list item that starts at token `at` and has this index in its list.
+    fn item_name(&self, at: usize, index: usize) -> String {
+        match self.field(at, "id") {
+            Some(id) => self.token_text(id).to_owned(),
+            None => (index + 1).to_string(),
+        }
+    }
+
+    /// Finds the field that is called exactly `name`, directly inside the value at token `at`.
+    pub(super) fn field(&self, at: usize, name: &str) -> Option<usize> {
+        self.fields(at).into_iter().find(|field| field.name == name).map(|field| field.value)
+    }
+
     /// Lists the names that can come next in a setting's path, after the value at token `at`. These
     /// are the value's own fields, plus those nested in any field listed in `OMITTABLE_FIELDS`.
-    fn path_candidates(&self, at: usize) -> Vec<(String, usize)> {
-        let own = self.fields(at);
-        let passed =
-            OMITTABLE_FIELDS.iter().filter_map(|name| own.iter().find(|(known, _)| known == name));
-        let passed: Vec<_> = passed.flat_map(|(_, value)| self.path_candidates(*value)).collect();
-        own.into_iter().chain(passed).collect()
+    fn path_candidates(&self, at: usize) -> Vec<NamedValue> {
+        let mut candidates = self.fields(at);
+        let mut nested = Vec::new();
+        for omittable in OMITTABLE_FIELDS {
+            if let Some(field) = candidates.iter().find(|field| field.name == *omittable) {
+                nested.extend(self.path_candidates(field.value));
+            }
+        }
+        candidates.extend(nested);
+        candidates
     }
 
     /// Returns the index of the first token of the field `name`, within the value that starts at
@@ -112,84 +150,115 @@ impl<'a> TokenizedScenario<'a> {
     /// # Errors
     /// Fails if the value has no such field. The error lists the valid names.
     pub fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
-        let known = self.path_candidates(at);
-        // At the top level of the scenario (`at == 0`), look for `name` among the protocol's fields
-        // first, and then among the scenario's own fields.
-        let protocol = known.iter().find(|(known, _)| at == 0 && known == "protocol");
-        let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.path_candidates(*protocol));
-        let find = |is_meant: &dyn Fn(&str) -> bool| {
-            first.iter().chain(&known).find(|(known, _)| is_meant(known)).map(|(_, value)| *value)
+        let candidates = self.path_candidates(at);
+        // At the top level, the protocol's fields take precedence over the scenario's.
+        let protocol_fields = match candidates.iter().find(|field| field.name == "protocol") {
+            Some(protocol) if at == ROOT => self.path_candidates(protocol.value),
+            _ => Vec::new(),
         };
+        let in_search_order = || protocol_fields.iter().chain(&candidates);
+
         // Look for an exact match for `name` first, and then for a field that has `name` as an
         // alias. For example, `cache` selects a dependency called `cache` if there is one.
         // Otherwise it selects the field `keeps`, whose alias is `cache`.
-        let found = find(&|known| same_name(known, name) || known == setting_id(name));
-        let renamed =
-            |known: &str| former_names::current_settings(known).any(|it| same_name(it, name));
-        if let Some(value) = found.or_else(|| find(&renamed)) {
-            return Ok(value);
+        let found = in_search_order()
+            .find(|field| is_name_of(name, &field.name))
+            .or_else(|| in_search_order().find(|field| is_alias_of(name, &field.name)));
+        match found {
+            Some(field) => Ok(field.value),
+            None => {
+                Err(self.unknown_setting(at, name, &names(&candidates), &names(&protocol_fields)))
+            }
         }
-        let (owner, accepted) = self.accepted_fields(at).filter(|_| at > 0).unwrap_or_default();
-        let mut all: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
-        let omitted: Vec<&str> = accepted.iter().copied().filter(|it| !all.contains(it)).collect();
-        all.extend(omitted);
-        all.retain(|name| !former_names::is_former_name(&owner, name));
-        let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
-        let expected = match (&first[..], &all[..]) {
-            ([], []) => "a value: this setting has no fields".to_owned(),
-            ([], all) => one_of(all),
-            (first, _) => format!("{}, or a field of the scenario", one_of(first)),
+    }
+
+    /// Describes a name that is not among the `candidates` of the value at token `at`.
+    fn unknown_setting(
+        &self,
+        at: usize,
+        name: &str,
+        candidates: &[&str],
+        protocol_fields: &[&str],
+    ) -> Wording {
+        // Below the top level, also list the valid fields that the text omits.
+        let accepted = match at {
+            ROOT => AcceptedFields::default(),
+            _ => self.accepted_fields(at).unwrap_or_default(),
         };
-        let mut wording = Wording::new(format!("there is no setting `{name}`"), expected);
-        let hint = renamed_fields::foreign_field_hint(&owner, name).map(str::to_owned);
-        wording.help = hint.or_else(|| did_you_mean(name, &all));
-        Err(wording)
+        let mut valid = candidates.to_vec();
+        valid.extend(accepted.names.iter().copied().filter(|field| !candidates.contains(field)));
+        valid.retain(|field| !former_names::is_former_name(&accepted.owner, field));
+
+        let expected = if !protocol_fields.is_empty() {
+            format!("{}, or a field of the scenario", one_of(protocol_fields))
+        } else if valid.is_empty() {
+            "a value: this setting has no fields".to_owned()
+        } else {
+            one_of(&valid)
+        };
+        let hint = renamed_fields::foreign_field_hint(&accepted.owner, name).map(str::to_owned);
+        let help = hint.or_else(|| did_you_mean(name, &valid));
+        Wording { message: format!("there is no setting `{name}`"), expected, help }
     }
 
     /// Returns the byte offset of the first field of the struct at token `at`.
     fn first_field(&self, at: usize) -> Option<usize> {
         // Find the first token of the first field's value. The field's name is two tokens earlier,
         // before the colon.
-        let (_, first) = self.fields(at).into_iter().next()?;
+        let first = self.fields(at).first()?.value;
         (self.kind(first - 1) == Some(Kind::Punctuation(':')))
             .then(|| self.tokens[first - 2].range.start)
     }
 
-    /// Returns the name of the struct that starts at token `at`, and the names of all its valid
-    /// fields.
-    fn accepted_fields(&self, at: usize) -> Option<(String, &'static [&'static str])> {
+    /// Returns all valid fields of the struct that starts at token `at`. They are taken from the
+    /// parser's error for a text in which the struct has an unknown field.
+    fn accepted_fields(&self, at: usize) -> Option<AcceptedFields> {
         let (before, after) = self.text.split_at(self.first_field(at)?);
         parse::accepted_fields::<Scenario>(&format!("{before}no_such_field: 0, {after}"))
     }
 
-    /// Looks for the field `name` among the fields that serialization omitted because they have
-    /// their default value. Returns the field's name, and the byte offset in the RON text at which
-    /// to insert it.
-    pub fn omitted_field(&self, at: usize, name: &str) -> Option<(&'static str, usize)> {
-        let protocol = self.fields(at).into_iter().find(|(name, _)| at == 0 && name == "protocol");
-        protocol.map(|(_, protocol)| protocol).into_iter().chain([at]).find_map(|at| {
-            let mut fields = self.accepted_fields(at)?.1.iter();
-            let field = fields.find(|it| same_name(it, name) || **it == setting_id(name))?;
-            Some((*field, self.first_field(at)?))
-        })
+    /// Looks for `name` among the fields that the struct at token `at` accepts, although the text
+    /// does not have them. At the top level, the protocol's fields take precedence.
+    pub(super) fn omitted_field(&self, at: usize, name: &str) -> Option<OmittedField> {
+        if at == ROOT
+            && let Some(protocol) = self.field(ROOT, "protocol")
+            && let Some(omitted) = self.omitted_field(protocol, name)
+        {
+            return Some(omitted);
+        }
+        let accepted = self.accepted_fields(at)?;
+        let field = accepted.names.iter().find(|field| is_name_of(name, field))?;
+        Some(OmittedField { name: field, offset: self.first_field(at)? })
     }
 
     /// Returns the index of the first token after the value that starts at `at`.
-    pub fn skip_value(&self, mut at: usize) -> usize {
-        let mut depth = 0_usize;
-        loop {
-            match self.kind(at) {
-                None => return at,
-                Some(Kind::Punctuation('(' | '[' | '{')) => depth += 1,
-                Some(Kind::Punctuation(')' | ']' | '}' | ',')) if depth == 0 => return at,
-                Some(Kind::Punctuation(')' | ']' | '}')) => depth -= 1,
-                Some(_) => {}
-            }
-            at += 1;
-        }
+    pub fn skip_value(&self, at: usize) -> usize {
+        source_map::skip_value(&self.tokens, at)
     }
 
+    /// Returns the byte range of the value that starts at token `at`.
     pub fn range(&self, at: usize) -> Range<usize> {
         self.tokens[at].range.start..self.tokens[self.skip_value(at) - 1].range.end
     }
+}
+
+/// Returns whether `name`, from a path, refers to the serialized field `field`.
+fn is_name_of(name: &str, field: &str) -> bool {
+    same_name(field, name) || field == setting_id(name)
+}
+
+/// Returns whether `name` is the current name of a field that is serialized under its former one.
+fn is_alias_of(name: &str, field: &str) -> bool {
+    former_names::current_settings(field).any(|current| same_name(current, name))
+}
+
+/// A field of a struct or map, or an item of a list.
+pub(crate) struct NamedValue {
+    pub name: String,
+    /// Index of the value's first token.
+    pub value: usize,
+}
+
+fn names(fields: &[NamedValue]) -> Vec<&str> {
+    fields.iter().map(|field| field.name.as_str()).collect()
 }

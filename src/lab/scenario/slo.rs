@@ -1,12 +1,18 @@
 //! The `slo` field of a scenario: service level objectives for groups of requests.
+//!
+//! Requests come either from the *traffic sources* (external users) of a service graph, or from a
+//! *register workload*: clients that read and write keys in a cluster.
+//!
+//! For example, `slo: {"checkout": (success: 99.9%, p99: "1s")}`. A key names a group of requests,
+//! or a message queue. A request's `Kind` is its type: read or write in a register workload, and a
+//! type that the file declares, such as `checkout`, in a service graph.
 
 use serde::{Deserialize, Serialize};
 
-use super::validate::{Checked, RUN_MAX, check_span, require};
+use super::validate::{Checked, RUN_MAX, check_span, require, unknown_name};
 use super::{Scenario, ServiceGraph};
 use crate::lab::parse::Problem;
-use crate::lab::parse::source_map::Step::{self, Entry, Field};
-use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
+use crate::lab::parse::source_map::Step::{Entry, Field};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::Kind;
 use crate::protocols::mesh::config_value_types::Named;
@@ -15,6 +21,11 @@ use crate::sim::{Address, Rate, Span, SpanRange};
 /// Service level objectives, keyed by the requests that they cover: a request type, a traffic
 /// source, `"default"` or `"all"`.
 pub type Slo = Named<Objectives>;
+
+/// The objectives that error messages suggest.
+const COMMON_OBJECTIVES: &str = "`success`, `complete`, `p50`, `p99` or `recovery`";
+/// The shortest latency or age that an objective may set: one clock tick.
+const LATENCY_MIN: Span = Span(1);
 
 /// The objectives for one group of requests.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -70,13 +81,13 @@ impl Objectives {
 
 /// Reads a target, and refuses one that would silently be rounded up to 100%.
 fn target<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Rate>, D::Error> {
-    let read = |share: f64| match Rate::from_share(share)? {
-        Rate::ALWAYS if share < 1.0 => {
-            Err("this target has too many nines; expected at most 99.9999%, or 100%".to_owned())
-        }
-        rate => Ok(rate),
-    };
-    Option::deserialize(deserializer)?.map(read).transpose().map_err(serde::de::Error::custom)
+    let Some(share) = Option::<f64>::deserialize(deserializer)? else { return Ok(None) };
+    let rate = Rate::from_share(share).map_err(serde::de::Error::custom)?;
+    if rate == Rate::ALWAYS && share < 1.0 {
+        let message = "this target has too many nines; expected at most 99.9999%, or 100%";
+        return Err(serde::de::Error::custom(message));
+    }
+    Ok(Some(rate))
 }
 
 /// A set of requests that is measured together.
@@ -96,33 +107,41 @@ pub(crate) const WRITES: Kind = Kind(1);
 impl RequestGroup {
     /// Lists the request groups of any scenario, each with its name.
     pub(crate) fn of(scenario: &Scenario) -> Vec<(RequestGroup, String)> {
-        let owned = |(group, name): (RequestGroup, &str)| (group, name.to_owned());
-        if let Some(layout) = scenario.service_graph() {
-            return RequestGroup::list(&layout).into_iter().map(owned).collect();
+        if let Some(graph) = scenario.service_graph() {
+            let groups = RequestGroup::list(&graph);
+            return groups.into_iter().map(|(group, name)| (group, name.to_owned())).collect();
         }
-        let kinds = [(RequestGroup::Kind(READS), "reads"), (RequestGroup::Kind(WRITES), "writes")];
-        let clients = (1..=scenario.clients()).map(Address::Client);
-        let clients =
-            clients.map(|client| (RequestGroup::Source(client.index()), client.to_string()));
-        [(RequestGroup::All, "all")].into_iter().chain(kinds).map(owned).chain(clients).collect()
+        let mut groups = vec![
+            (RequestGroup::All, "all".to_owned()),
+            (RequestGroup::Kind(READS), "reads".to_owned()),
+            (RequestGroup::Kind(WRITES), "writes".to_owned()),
+        ];
+        for client in (1..=scenario.clients()).map(Address::Client) {
+            groups.push((RequestGroup::Source(client.index()), client.to_string()));
+        }
+        groups
     }
 
     /// Lists the request groups of a service graph, each with its key in the scenario's `slo` map.
-    pub(crate) fn list(layout: &ServiceGraph) -> Vec<(RequestGroup, &str)> {
-        let kinds = std::iter::once("default").chain(layout.kinds.iter().map(String::as_str));
-        let kinds =
-            kinds.enumerate().map(|(kind, name)| (RequestGroup::Kind(Kind(kind as u8)), name));
-        let sources = layout.parts.iter().enumerate().filter(|(_, part)| part.is_outside());
-        let sources =
-            sources.map(|(index, part)| (RequestGroup::Source(index), part.name.as_str()));
-        [(RequestGroup::All, "all")].into_iter().chain(kinds).chain(sources).collect()
+    pub(crate) fn list(graph: &ServiceGraph) -> Vec<(RequestGroup, &str)> {
+        let mut groups = vec![(RequestGroup::All, "all"), (RequestGroup::Kind(Kind(0)), "default")];
+        // Named request types are numbered from 1, after the default type.
+        for (index, name) in graph.kinds.iter().enumerate() {
+            groups.push((RequestGroup::Kind(Kind((index + 1) as u8)), name.as_str()));
+        }
+        for (index, part) in graph.parts.iter().enumerate() {
+            if part.is_outside() {
+                groups.push((RequestGroup::Source(index), part.name.as_str()));
+            }
+        }
+        groups
     }
 
     pub(crate) fn contains(self, source: usize, kind: Kind) -> bool {
         match self {
             RequestGroup::All => true,
-            RequestGroup::Kind(own) => own == kind,
-            RequestGroup::Source(own) => own == source,
+            RequestGroup::Kind(group_kind) => group_kind == kind,
+            RequestGroup::Source(group_source) => group_source == source,
         }
     }
 }
@@ -135,104 +154,116 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
     }
     let message = "`slo` needs requests to measure, and this scenario has no clients";
     require(scenario.clients() > 0, &[Field("slo")], message, "a `Register` workload")?;
-    let groups = RequestGroup::of(scenario);
-    let known: Vec<&str> = groups.iter().map(|(_, name)| name.as_str()).collect();
-    for (index, (name, objectives)) in scenario.slo.iter().enumerate() {
-        let path = [Field("slo"), Entry(index)];
-        validate_register_fields(scenario, objectives, path)?;
-        let group = objectives.group(name);
-        let meanings = known.iter().filter(|known| **known == group).count();
-        let is_first = scenario.slo.place(name) == Some(index);
-        require(is_first, &path, format!("`{name}` is given twice"), "each name once")?;
-        if objectives.is_for_queue() || meanings == 0 && is_queue(scenario, name) {
-            validate_queue(scenario, name, objectives, path)?;
-            continue;
-        }
-        if meanings == 0 {
-            let message = format!("`{group}` is neither a request kind nor a traffic source");
-            let mut problem = Problem::at(&path, message, one_of(&known));
-            problem.help = did_you_mean(group, &known);
-            return Err(problem);
-        }
-        let message = format!("`{name}` names more than one group of requests");
-        require(meanings == 1, &path, message, "a name that no other kind or source has")?;
 
-        let expected = "`success`, `complete`, `p50`, `p99` or `recovery`";
-        let Objectives { success, complete, p50, p99, recovery, goodput, .. } = *objectives;
-        let is_set = success.or(complete).is_some()
-            || p50.or(p99).or(recovery).is_some()
-            || goodput.is_some();
-        require(is_set, &path, format!("`{name}` has no objective"), expected)?;
-        let limits =
-            [("p50", p50, Span(1)), ("p99", p99, Span(1)), ("recovery", recovery, Span(0))];
-        for (field, limit, least) in limits {
-            let path = [path[0], path[1], Field(field)];
-            limit.map_or(Ok(()), |limit| check_span(&path, limit, least, RUN_MAX))?;
-        }
+    let groups = RequestGroup::of(scenario);
+    let group_names: Vec<&str> = groups.iter().map(|(_, name)| name.as_str()).collect();
+    for index in 0..scenario.slo.0.len() {
+        validate_entry(scenario, index, &group_names)
+            .map_err(|problem| problem.under(&[Field("slo"), Entry(index)]))?;
     }
     Ok(())
 }
 
+/// Checks one entry of the `slo` map. Here and in the helpers below, the path of a problem is
+/// relative to the entry.
+fn validate_entry(scenario: &Scenario, index: usize, group_names: &[&str]) -> Checked {
+    let (key, objectives) = &scenario.slo.0[index];
+    validate_register_fields(scenario, objectives)?;
+    let first_index = scenario.slo.place(key);
+    require(first_index == Some(index), &[], format!("`{key}` is given twice"), "each name once")?;
+
+    let group = objectives.group(key);
+    let matching_groups = group_names.iter().filter(|name| **name == group).count();
+    // Treat the entry as a queue's if it has a queue's objectives, or if its key can only mean a
+    // queue. `validate_queue` then reports a key and objectives that do not go together.
+    if objectives.is_for_queue() || (matching_groups == 0 && is_queue(scenario, key)) {
+        return validate_queue(scenario, key, objectives);
+    }
+    if matching_groups == 0 {
+        let message = format!("`{group}` is neither a request kind nor a traffic source");
+        return Err(unknown_name(&[], message, group, group_names));
+    }
+    let message = format!("`{key}` names more than one group of requests");
+    require(matching_groups == 1, &[], message, "a name that no other kind or source has")?;
+
+    validate_request_objectives(key, objectives)
+}
+
+fn validate_request_objectives(key: &str, objectives: &Objectives) -> Checked {
+    let Objectives { p50, p99, recovery, .. } = *objectives;
+    let has_time_objective = p50.is_some() || p99.is_some() || recovery.is_some();
+    let has_objective = counts_successes(objectives) || has_time_objective;
+    require(has_objective, &[], format!("`{key}` has no objective"), COMMON_OBJECTIVES)?;
+
+    check_duration("p50", p50, LATENCY_MIN)?;
+    check_duration("p99", p99, LATENCY_MIN)?;
+    check_duration("recovery", recovery, Span::ZERO)
+}
+
+/// Returns whether any objective is about the fraction or the rate of successful requests.
+fn counts_successes(objectives: &Objectives) -> bool {
+    objectives.success.is_some() || objectives.complete.is_some() || objectives.goodput.is_some()
+}
+
+fn check_duration(field: &'static str, duration: Option<Span>, min: Span) -> Checked {
+    match duration {
+        Some(duration) => check_span(&[Field(field)], duration, min, RUN_MAX),
+        None => Ok(()),
+    }
+}
+
 fn is_queue(scenario: &Scenario, name: &str) -> bool {
     let ProtocolSpec::Mesh(graph) = &scenario.protocol else { return false };
-    graph.parts.get(name).is_some_and(|it| it.message_queue.is_some())
+    graph.parts.get(name).is_some_and(|service| service.message_queue.is_some())
 }
 
-fn validate_queue(scenario: &Scenario, name: &str, given: &Objectives, path: [Step; 2]) -> Checked {
+fn validate_queue(scenario: &Scenario, name: &str, objectives: &Objectives) -> Checked {
     let message = format!("`{name}` is not a message queue, so it has no `age` or `dead_letters`");
-    require(is_queue(scenario, name), &path, message, "a service with a `message_queue`")?;
-    let rest = Objectives { age: None, dead_letters: None, ..given.clone() };
-    let fits = given.is_for_queue() && rest == Objectives::default();
-    require(fits, &path, format!("`{name}` is a message queue"), "only `age` or `dead_letters`")?;
-    given
-        .age
-        .map_or(Ok(()), |age| check_span(&[path[0], path[1], Field("age")], age, Span(1), RUN_MAX))
+    require(is_queue(scenario, name), &[], message, "a service with a `message_queue`")?;
+
+    let other_objectives = Objectives { age: None, dead_letters: None, ..objectives.clone() };
+    let is_only_for_queue = objectives.is_for_queue() && other_objectives == Objectives::default();
+    let message = format!("`{name}` is a message queue");
+    require(is_only_for_queue, &[], message, "only `age` or `dead_letters`")?;
+
+    check_duration("age", objectives.age, LATENCY_MIN)
 }
 
-fn validate_register_fields(scenario: &Scenario, given: &Objectives, entry: [Step; 2]) -> Checked {
-    let path = |field| [entry[0], entry[1], Field(field)];
-    let Objectives { goodput, within, window, requests, .. } = given;
-    let used = [
-        goodput.map(|_| "goodput"),
-        within.map(|_| "within"),
-        window.as_ref().map(|_| "window"),
-        requests.as_ref().map(|_| "requests"),
-    ];
-    if let (Some(field), Some(_)) = (used.into_iter().flatten().next(), scenario.services()) {
-        let message = format!("`{field}` applies only to a register workload");
-        return Err(Problem::at(
-            &path(field),
-            message,
-            "`success`, `complete`, `p50`, `p99` or `recovery`",
-        ));
+/// Checks the fields that apply only to a register workload.
+fn validate_register_fields(scenario: &Scenario, objectives: &Objectives) -> Checked {
+    let Objectives { goodput, within, window, requests, .. } = objectives;
+    let is_service_graph = scenario.services().is_some();
+    for (field, is_set) in [
+        ("goodput", goodput.is_some()),
+        ("within", within.is_some()),
+        ("window", window.is_some()),
+        ("requests", requests.is_some()),
+    ] {
+        if is_set && is_service_graph {
+            let message = format!("`{field}` applies only to a register workload");
+            return Err(Problem::at(&[Field(field)], message, COMMON_OBJECTIVES));
+        }
     }
-    if let Some(within) = within {
-        check_span(&path("within"), *within, Span(1), RUN_MAX)?;
-        let is_used = given.success.or(given.complete).is_some() || goodput.is_some();
-        require(
-            is_used,
-            &path("within"),
-            "`within` limits nothing here",
-            "`success` or `goodput` too",
-        )?;
+
+    check_duration("within", *within, LATENCY_MIN)?;
+    if within.is_some() && !counts_successes(objectives) {
+        let message = "`within` limits nothing here";
+        return Err(Problem::at(&[Field("within")], message, "`success` or `goodput` too"));
     }
-    let Some(window) = window else {
-        return require(
-            goodput.is_none(),
-            &path("goodput"),
-            "`goodput` needs a period",
-            "a `window` too",
-        );
-    };
-    let (start, end) = (*window.0.start(), *window.0.end());
-    require(start < end, &path("window"), "this window is empty", "a start before its end")?;
-    let expected = format!("a window that ends by `until`, which is {}", scenario.until);
-    require(
-        end <= scenario.until,
-        &path("window"),
-        "the run ends before this window does",
-        expected,
-    )
+
+    if let Some(window) = window {
+        return validate_window(window, scenario.until);
+    }
+    require(goodput.is_none(), &[Field("goodput")], "`goodput` needs a period", "a `window` too")
+}
+
+fn validate_window(window: &SpanRange, run_end: Span) -> Checked {
+    let path = [Field("window")];
+    let start = *window.0.start();
+    let end = *window.0.end();
+    require(start < end, &path, "this window is empty", "a start before its end")?;
+    let expected = format!("a window that ends by `until`, which is {run_end}");
+    require(end <= run_end, &path, "the run ends before this window does", expected)
 }
 
 /// Returns a copy of the scenario with an entry in its `slo` map for the request group that
@@ -241,10 +272,13 @@ fn validate_register_fields(scenario: &Scenario, given: &Objectives, entry: [Ste
 pub(super) fn with_entry_for(scenario: &Scenario, setting: &str) -> Scenario {
     let mut scenario = scenario.clone();
     let mut path = setting.split('.').map(str::trim);
-    let is_service = |layout: ServiceGraph| layout.parts.iter().any(|part| part.name == "slo");
-    if let (Some("slo"), Some(name)) = (path.next(), path.next())
+    let has_service_called_slo =
+        |graph: ServiceGraph| graph.parts.iter().any(|part| part.name == "slo");
+    // If a service is called `slo`, the path refers to that service, so add no entry.
+    if path.next() == Some("slo")
+        && let Some(name) = path.next()
         && scenario.slo.get(name).is_none()
-        && !scenario.service_graph().is_some_and(is_service)
+        && !scenario.service_graph().is_some_and(has_service_called_slo)
     {
         scenario.slo.0.push((name.to_owned(), Objectives::default()));
     }

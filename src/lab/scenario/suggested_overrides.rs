@@ -1,17 +1,28 @@
 //! The numeric settings that are worth changing when a run fails: timeouts, retries, budgets and
-//! sizes. Each is written in the syntax of `--set`.
+//! sizes. Each is written in the syntax of `--set`, such as `api.db.timeout = 50ms`.
+//!
+//! New durations are given as percentages of the current one: `&[50, 400]` suggests half of it and
+//! four times it. In a service graph, `parts` are the services and the *traffic sources* (external
+//! users, for which `is_outside` is true), and a part's `needs` are its dependencies.
+//!
+//! The suggestions are only candidates: the caller reruns the scenario with each to see if it
+//! helps.
+
+use itertools::Itertools;
 
 use super::Scenario;
+use super::resolve_service_graph::SHORT_QUEUE;
 use crate::mechanisms::circuit_breaker::{BreakerSpec, Scope};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::{Kind, NeedSpec, ResolvedService, ServiceGraph};
-use crate::sim::collections::Sort;
 use crate::sim::{Address, Span, SpanRange};
 use crate::workloads::WorkloadSpec;
 
 /// Multiplies a duration by a percentage, keeping two significant digits and at least 1 ms.
 pub(crate) fn scaled(span: Span, percent: u64) -> Span {
+    // Divide by 100 for the percentage, and by 1,000 to convert microseconds to milliseconds.
     let millis = (span.0.saturating_mul(percent) / 100_000).max(1);
+    // The place value of the second digit, such as 100 for 1,234 ms, which becomes 1,200 ms.
     let unit = 10_u64.pow(millis.ilog10().saturating_sub(1));
     Span::millis(millis / unit * unit)
 }
@@ -21,9 +32,13 @@ fn duration_overrides(name: &str, span: Span, percents: &[u64]) -> Vec<String> {
 }
 
 fn range_overrides(name: &str, range: &SpanRange, percents: &[u64]) -> Vec<String> {
-    let (low, high) = (*range.0.start(), *range.0.end());
-    let setting = |it: &u64| format!("{name} = {}..{}", scaled(low, *it), scaled(high, *it));
-    percents.iter().map(setting).collect()
+    percents.iter().map(|percent| range_override(name, range, *percent)).collect()
+}
+
+fn range_override(name: &str, range: &SpanRange, percent: u64) -> String {
+    let low = scaled(*range.0.start(), percent);
+    let high = scaled(*range.0.end(), percent);
+    format!("{name} = {low}..{high}")
 }
 
 /// Lists setting overrides that might prevent a failure, starting with the services closest to the
@@ -45,37 +60,51 @@ pub(crate) fn settings(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
 /// A useful timeout is this many times the mean response time, which even slow calls stay below.
 const TIMEOUT_FACTOR: f64 = 8.0;
 
-/// Lists a useful timeout for each call to a `faulty` service that waits far longer. A fraction of
-/// such a timeout can still outlast every user.
+/// Suggests a timeout that fits the response time, for each call to a `faulty` service whose
+/// timeout is more than ten times as long. A fraction of such a timeout, as `settings` suggests,
+/// can still be longer than any user waits.
 pub(crate) fn useful_timeouts(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     let Some(graph) = scenario.service_graph() else { return Vec::new() };
     let round_trip = scenario.network.longest_latency();
-    let mean = |service: usize, kind: Kind| -> f64 {
-        let each = graph.parts.iter().enumerate();
-        each.map(|(index, it)| {
-            graph.calls(service, kind, index) * (it.takes(kind) + round_trip).0 as f64
-        })
-        .sum()
-    };
     let callers =
-        graph.parts.iter().filter(|it| !it.is_outside() && it.spec.message_queue.is_none());
+        graph.parts.iter().filter(|part| !part.is_outside() && part.spec.message_queue.is_none());
+
     let mut settings = Vec::new();
     for caller in callers {
-        for (place, &index) in caller.needs.iter().enumerate() {
-            let callee = &graph.parts[index];
-            if !callee.copies().any(|it| faulty.contains(&it)) {
+        for (dependency_index, &callee_index) in caller.needs.iter().enumerate() {
+            let callee = &graph.parts[callee_index];
+            if !is_faulty(callee, faulty) {
                 continue;
             }
-            let slowest = (0..=graph.kinds.len() as u8)
-                .map(|kind| mean(index, Kind(kind)))
-                .fold(0.0, f64::max);
-            let useful = scaled(Span((slowest * TIMEOUT_FACTOR) as u64), 100);
-            if useful.0 < caller.need(place).timeout.0 / 10 {
+            let useful = useful_timeout(&graph, callee_index, round_trip);
+            if useful.0 < caller.need(dependency_index).timeout.0 / 10 {
                 settings.push(format!("{}.{}.timeout = {useful}", caller.name, callee.name));
             }
         }
     }
     settings
+}
+
+/// Returns a rounded timeout that suits the slowest request type of the service at index `service`.
+fn useful_timeout(graph: &ServiceGraph, service: usize, round_trip: Span) -> Span {
+    let slowest = (0..=graph.kinds.len() as u8)
+        .map(|kind| mean_response_micros(graph, service, Kind(kind), round_trip))
+        .fold(0.0, f64::max);
+    scaled(Span((slowest * TIMEOUT_FACTOR) as u64), 100)
+}
+
+/// Estimates a service's response time by adding up all calls that a request of `kind` waits for.
+fn mean_response_micros(graph: &ServiceGraph, service: usize, kind: Kind, round_trip: Span) -> f64 {
+    let mut total = 0.0;
+    for (index, callee) in graph.parts.iter().enumerate() {
+        let time_per_call = callee.takes(kind) + round_trip;
+        total += graph.mean_calls_to(service, kind, index) * time_per_call.0 as f64;
+    }
+    total
+}
+
+fn is_faulty(service: &ResolvedService, faulty: &[Address]) -> bool {
+    service.copies().any(|instance| faulty.contains(&instance))
 }
 
 /// Lists overrides for the circuit breaker of a cluster's clients.
@@ -84,6 +113,8 @@ pub(crate) fn client_breaker_settings(scenario: &Scenario) -> Vec<String> {
     breaker_overrides("workload.breaker", spec.breaker)
 }
 
+/// Lists overrides for a protocol's own settings. A timeout usually gets a shorter value, which
+/// detects a failure sooner, and a longer one, which tolerates more delay.
 fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
     match protocol {
         ProtocolSpec::Raft(spec) => {
@@ -113,20 +144,20 @@ fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
                 ("reply_timeout", &spec.reply_timeout),
                 ("decision_timeout", &spec.decision_timeout),
             ];
-            vec![
-                timeouts
-                    .map(|(name, range)| range_overrides(name, range, &[1_000]).concat())
-                    .join(", "),
-            ]
+            vec![timeouts.iter().map(|(name, range)| range_override(name, range, 1_000)).join(", ")]
         }
         ProtocolSpec::PrimaryBackup(spec) => duration_overrides("lease", spec.lease, &[50, 400]),
         ProtocolSpec::Generals(spec) => range_overrides("round", &spec.round, &[400]),
+        // Keep death certificates (tombstones) ten times as long, or double `k`, which makes a node
+        // spread a rumour for longer.
         ProtocolSpec::Gossip(spec) => {
             let mut settings =
                 duration_overrides("certificate_life", spec.certificate_life, &[1_000]);
             settings.push(format!("k = {}", spec.k.saturating_mul(2)));
             settings
         }
+        // Here and for phi accrual, raise the setting to a minimum first, so that a tiny or zero
+        // value still grows.
         ProtocolSpec::Swim(spec) => {
             vec![format!("suspicion_rounds = {}", spec.suspicion_rounds.max(2).saturating_mul(5))]
         }
@@ -139,99 +170,157 @@ fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
     }
 }
 
-fn graph_overrides(layout: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
-    // Compute, for each service, the number of dependency hops to the nearest faulty service.
-    let is_faulty = |part: &ResolvedService| part.copies().any(|node| faulty.contains(&node));
-    let far = layout.parts.len();
-    let mut hops: Vec<usize> =
-        layout.parts.iter().map(|part| if is_faulty(part) { 0 } else { far }).collect();
-    for _ in 0..far {
-        for (index, part) in layout.parts.iter().enumerate() {
-            hops[index] =
-                part.needs.iter().map(|need| hops[*need] + 1).fold(hops[index], usize::min);
+/// Lists the overrides for a service graph, sorted by how far the service that each concerns is
+/// from a faulty one.
+fn graph_overrides(graph: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
+    let hops = hops_to_fault(graph, faulty);
+    let mut settings_with_hops: Vec<(usize, String)> = Vec::new();
+    for (index, part) in graph.parts.iter().enumerate() {
+        for (dependency_index, &callee) in part.needs.iter().enumerate() {
+            let dependency = part.need(dependency_index);
+            for setting in dependency_overrides(part, dependency, &graph.parts[callee]) {
+                settings_with_hops.push((hops[callee], setting));
+            }
+        }
+        for setting in service_overrides(part) {
+            settings_with_hops.push((hops[index], setting));
         }
     }
-    let mut settings: Vec<(usize, String)> = Vec::new();
-    for (index, part) in layout.parts.iter().enumerate() {
-        for (place, callee) in part.needs.iter().enumerate() {
-            let of_call = dependency_overrides(part, place, &layout.parts[*callee]);
-            settings.extend(of_call.into_iter().map(|setting| (hops[*callee], setting)));
+    settings_with_hops.sort_by_key(|(hops, _)| *hops);
+    settings_with_hops.into_iter().map(|(_, setting)| setting).collect()
+}
+
+/// Returns, for each service, the number of dependency hops to the nearest faulty service.
+fn hops_to_fault(graph: &ServiceGraph, faulty: &[Address]) -> Vec<usize> {
+    let unreachable = graph.parts.len();
+    let mut hops: Vec<usize> = graph
+        .parts
+        .iter()
+        .map(|part| if is_faulty(part, faulty) { 0 } else { unreachable })
+        .collect();
+    // Bellman-Ford: each pass extends the known paths by at least one hop.
+    for _ in 0..graph.parts.len() {
+        for (index, part) in graph.parts.iter().enumerate() {
+            for &callee in &part.needs {
+                hops[index] = hops[index].min(hops[callee] + 1);
+            }
         }
-        settings.extend(service_overrides(part).into_iter().map(|setting| (hops[index], setting)));
     }
-    settings.order_by_key(|(hops, _)| *hops);
-    settings.into_iter().map(|(_, setting)| setting).collect()
+    hops
 }
 
 fn dependency_overrides(
     caller: &ResolvedService,
-    place: usize,
+    dependency: &NeedSpec,
     callee: &ResolvedService,
 ) -> Vec<String> {
-    let (need, path) = (caller.need(place), format!("{}.{}", caller.name, callee.name));
-    // Choose the timeouts to suggest, as percentages of the current timeout. Suggest none if the
-    // caller is an external client, because an operator cannot control how long users wait.
-    let percents: &[u64] = match (caller.is_outside(), need.optional || need.fallback.is_some()) {
-        (true, _) => &[],
-        (false, true) => &[1, 5, 25, 400],
-        (false, false) => &[5, 25, 400],
-    };
-    let mut settings = duration_overrides(&format!("{path}.timeout"), need.timeout, percents);
-    let attempts: &[u16] = if need.tries > 1 { &[1] } else { &[2, 3] };
-    settings.extend(attempts.iter().map(|attempts| format!("{path}.attempts = {attempts}")));
-    if need.tries > 1 && need.budget.is_none() {
+    let path = format!("{}.{}", caller.name, callee.name);
+    let is_service = !caller.is_outside();
+    let mut settings = Vec::new();
+
+    if let Some(breaker) = dependency.breaker {
+        settings.extend(breaker_overrides(&format!("{path}.circuit_breaker"), breaker));
+    }
+    if is_service && let Some(setting) = concurrency_override(&path, dependency, callee) {
+        settings.push(setting);
+    }
+    // Suggest no timeout for a traffic source, because an operator cannot control how long users
+    // wait.
+    if is_service {
+        // If the caller can respond without this dependency, also try giving up almost at once.
+        let can_do_without = dependency.optional || dependency.fallback.is_some();
+        let percents: &[u64] = if can_do_without { &[1, 5, 25, 400] } else { &[5, 25, 400] };
+        settings.extend(duration_overrides(
+            &format!("{path}.timeout"),
+            dependency.timeout,
+            percents,
+        ));
+    }
+    settings.extend(retry_overrides(&path, dependency));
+    // `()` adds a circuit breaker with the default settings.
+    if dependency.breaker.is_none() {
+        settings.push(format!("{path}.circuit_breaker = ()"));
+    }
+    if is_service {
+        settings.extend(pool_overrides(&path, caller, dependency));
+    }
+    settings
+}
+
+/// Suggests making several calls at once: in parallel if a request needs several, or else as a
+/// hedged request to another instance.
+fn concurrency_override(
+    path: &str,
+    dependency: &NeedSpec,
+    callee: &ResolvedService,
+) -> Option<String> {
+    if dependency.hold_connection {
+        return None;
+    }
+    let (calls_per_request, _) = dependency.times.split();
+    if calls_per_request > 1 && !dependency.parallel {
+        return Some(format!("{path}.parallel = true"));
+    }
+    if dependency.hedge.is_none() && callee.spec.copies > 1 {
+        // Hedge after three times the mean service time. That is about the 95th percentile of an
+        // exponential distribution.
+        let service_time = callee.takes(Kind::default()).max(Span::millis(10));
+        return Some(format!("{path}.hedge = {}", scaled(service_time, 300)));
+    }
+    None
+}
+
+/// Suggests retries for a dependency that has none, and otherwise ways to limit them.
+fn retry_overrides(path: &str, dependency: &NeedSpec) -> Vec<String> {
+    if dependency.tries <= 1 {
+        return vec![format!("{path}.attempts = 2"), format!("{path}.attempts = 3")];
+    }
+    let mut settings = vec![format!("{path}.attempts = 1")];
+    if dependency.budget.is_none() {
         settings.push(format!("{path}.retry_budget = 0.1"));
     }
-    if !caller.is_outside() {
-        if need.times.split().0 > 1 && !need.parallel && !need.hold_connection {
-            settings.insert(0, format!("{path}.parallel = true"));
-        } else if need.hedge.is_none() && !need.hold_connection && callee.spec.copies > 1 {
-            // Suggest sending a hedged request after three times the mean service time. That is
-            // about the 95th percentile of an exponential distribution.
-            let delay = callee.takes(Kind::default()).max(Span::millis(10));
-            settings.insert(0, format!("{path}.hedge = {}", scaled(delay, 300)));
-        }
+    settings
+}
+
+/// Suggests other sizes for a connection pool. A larger pool lets more calls through. A smaller one
+/// keeps calls to a slow dependency from taking every worker, or from overloading it.
+fn pool_overrides(path: &str, caller: &ResolvedService, dependency: &NeedSpec) -> Vec<String> {
+    let mut settings = Vec::new();
+    if dependency.pool < NeedSpec::default().pool {
+        settings.push(format!("{path}.pool = {}", dependency.pool * 5));
     }
-    match need.breaker {
-        None => settings.push(format!("{path}.circuit_breaker = ()")),
-        Some(breaker) => {
-            let changes = breaker_overrides(&format!("{path}.circuit_breaker"), breaker);
-            settings.splice(0..0, changes);
-        }
-    }
-    if !caller.is_outside() {
-        // A larger pool lets more calls through. A smaller one keeps calls to a slow dependency
-        // from taking every worker, or from overloading it.
-        let larger = (need.pool < NeedSpec::default().pool).then_some(need.pool * 5);
-        let smaller = Some(need.pool.min(caller.spec.workers) / 2).filter(|pool| *pool > 1);
-        settings.extend(larger.into_iter().chain(smaller).map(|it| format!("{path}.pool = {it}")));
+    let smaller = dependency.pool.min(caller.spec.workers) / 2;
+    if smaller > 1 {
+        settings.push(format!("{path}.pool = {smaller}"));
     }
     settings
 }
 
 /// Lists the changes that make an existing circuit breaker reject fewer calls.
 fn breaker_overrides(path: &str, breaker: BreakerSpec) -> Vec<String> {
-    let scope = (breaker.scope == Scope::Whole).then(|| format!("{path}.scope = Node"));
-    let failures = format!("{path}.failures = {}", breaker.failures.saturating_mul(4));
-    let open = duration_overrides(&format!("{path}.open"), breaker.open, &[20]);
-    scope.into_iter().chain([failures]).chain(open).collect()
+    let mut settings = Vec::new();
+    if breaker.scope == Scope::Whole {
+        settings.push(format!("{path}.scope = Node"));
+    }
+    settings.push(format!("{path}.failures = {}", breaker.failures.saturating_mul(4)));
+    settings.extend(duration_overrides(&format!("{path}.open"), breaker.open, &[20]));
+    settings
 }
 
+/// Suggests twice the replicas, a short queue and, if there are several instances, health checks
+/// that are ten times as frequent.
 fn service_overrides(part: &ResolvedService) -> Vec<String> {
     if part.is_outside() {
         return Vec::new();
     }
-    let (name, spec) = (&part.name, &part.spec);
-    let mut settings = vec![format!("{name}.replicas = {}", part.min_instances.saturating_mul(2))];
+    let ResolvedService { name, spec, min_instances, .. } = part;
+    let mut settings = vec![format!("{name}.replicas = {}", min_instances.saturating_mul(2))];
     if spec.copies > 1 {
-        settings.extend(duration_overrides(
-            &format!("{name}.health_check.interval"),
-            spec.check.every,
-            &[10],
-        ));
+        let interval = scaled(spec.check.every, 10);
+        settings.push(format!("{name}.health_check.interval = {interval}"));
     }
-    if spec.queue > 20 {
-        settings.push(format!("{name}.queue = 20"));
+    if spec.queue > SHORT_QUEUE {
+        settings.push(format!("{name}.queue = {SHORT_QUEUE}"));
     }
     settings
 }

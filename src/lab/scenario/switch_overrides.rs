@@ -1,5 +1,9 @@
-//! The parser of `--set` and of the lab's `:`. It adds mechanism switches, such as `checksum=true`,
-//! to the overrides of a scenario's fields.
+//! Applies the settings that a user gives with `--set`, or types after `:` in the lab.
+//!
+//! A setting is either an override of a scenario's field (see `overrides`), or the state of a
+//! switch, such as `checksum=true`. A *switch* is a feature toggle for a fault-tolerance mechanism.
+//!
+//! A *monitor* is an external health checker, and its *probe* is the kind of check that it makes.
 
 use super::overrides::{self, OverrideError};
 use super::setting_path::TokenizedScenario;
@@ -25,6 +29,9 @@ pub(crate) fn with_settings(scenario: &Scenario, text: &str) -> Result<Scenario,
         Ok(changed) => return Ok(changed),
         Err(error) => error,
     };
+
+    // Not every setting is a valid field override, so separate the switches from the fields. Also
+    // recognise the switches that this run lacks, so that the error can say what they need.
     let mut switches = build_simulation::switches(scenario);
     switches.extend(mechanisms::all().filter_map(|mechanism| mechanism.switch));
     let mut fields = Vec::new();
@@ -38,6 +45,7 @@ pub(crate) fn with_settings(scenario: &Scenario, text: &str) -> Result<Scenario,
     if toggles.is_empty() {
         return Err(error);
     }
+
     // The fields come first, because they may supply what a mechanism needs.
     let mut changed = scenario.clone();
     if !fields.is_empty() {
@@ -52,30 +60,44 @@ pub(crate) fn with_settings(scenario: &Scenario, text: &str) -> Result<Scenario,
 }
 
 impl<'a> Toggle<'a> {
+    /// Parses a setting, unless it names no switch or is meant for a field of the same name.
     fn read(scenario: &Scenario, switches: &[&'static str], text: &'a str) -> Option<Toggle<'a>> {
         let (name, value) = overrides::parts(text).ok()?;
         let switch = switches.iter().find(|known| same_name(known, setting_id(name)))?;
-        let is_field = overrides::set(scenario, text).is_ok()
-            || value.parse::<bool>().is_err()
-                && TokenizedScenario::new(&scenario.to_ron()).find(name).is_some();
-        (!is_field).then_some(Toggle { text, switch, value })
+        // A field that accepts the setting takes precedence over the switch.
+        if overrides::set(scenario, text).is_ok() {
+            return None;
+        }
+        // A switch takes only `true` or `false`. Leave any other value to a field of the same name,
+        // so that the error is about that field.
+        let is_boolean = value.parse::<bool>().is_ok();
+        if !is_boolean && TokenizedScenario::new(&scenario.to_ron()).find(name).is_some() {
+            return None;
+        }
+        Some(Toggle { text, switch, value })
     }
 
+    /// Sets the switch from the start of the run, replacing any scheduled changes to it.
     fn apply(&self, scenario: &mut Scenario) -> Result<(), Wording> {
         let Ok(on) = self.value.parse::<bool>() else {
             let message = format!("`{}` is a switch", self.switch);
             return Err(Wording::new(message, "`true` or `false`"));
         };
-        let known = build_simulation::switches(scenario);
-        if !known.contains(&self.switch) {
-            match probe_of(self.switch) {
-                _ if scenario.monitors.is_empty() => return Err(self.missing(scenario, &known)),
-                Some(probe) if on => use_probe(&mut scenario.monitors, probe),
+
+        let available = build_simulation::switches(scenario);
+        if !available.contains(&self.switch) {
+            // The switch of a probe becomes available once a monitor uses that probe.
+            let probe = match probe_of(self.switch) {
+                Some(probe) if !scenario.monitors.is_empty() => probe,
+                _ => return Err(self.unavailable_error(scenario, &available)),
+            };
+            if !on {
                 // No monitor uses the probe, so it is off already.
-                Some(_) => return Ok(()),
-                None => return Err(self.missing(scenario, &known)),
+                return Ok(());
             }
+            use_probe(&mut scenario.monitors, probe);
         }
+
         scenario.switches.retain(|planned| planned.switch != self.switch);
         let planned = PlannedSwitch { at: Span::ZERO, switch: self.switch.to_owned(), on };
         scenario.switches.insert(0, planned);
@@ -83,29 +105,31 @@ impl<'a> Toggle<'a> {
     }
 
     /// Says what a run needs in order to have the switch.
-    fn missing(&self, scenario: &Scenario, known: &[&str]) -> Wording {
+    fn unavailable_error(&self, scenario: &Scenario, available: &[&str]) -> Wording {
         let switch = self.switch;
-        let is_in = |group: &[Mechanism]| group.iter().any(|one| one.switch == Some(switch));
-        let (need, expected) =
-            if probe_of(switch) == Some(Probe::Deep) && scenario.services().is_some() {
-                (
-                    "a monitor, which only reports",
-                    "`monitors=[(probe: Ping)]` as well or, to take an instance out of rotation, \
-                 `SERVICE.health_check.sends_request=true` instead",
-                )
-            } else if is_in(&monitoring::OBSERVERS) && scenario.monitors.is_empty() {
-                ("a monitor", "`monitors=[(probe: Ping)]` as well")
-            } else if is_in(&monitoring::OBSERVERS) {
-                ("a cluster's clients", "a `workload` with `clients`")
-            } else if is_in(&overload::LOAD) && scenario.service.is_none() {
-                ("nodes of limited capacity", "`service.time=2ms` as well")
-            } else {
-                return Wording::new(format!("this run has no switch `{switch}`"), one_of(known));
-            };
-        Wording::new(format!("`{switch}` needs {need}"), expected)
+        let is_in =
+            |group: &[Mechanism]| group.iter().any(|mechanism| mechanism.switch == Some(switch));
+        let needs = |requirement: &str, expected: &str| {
+            Wording::new(format!("`{switch}` needs {requirement}"), expected)
+        };
+
+        if probe_of(switch) == Some(Probe::Deep) && scenario.services().is_some() {
+            let expected = "`monitors=[(probe: Ping)]` as well or, to take an instance out of \
+                            rotation, `SERVICE.health_check.sends_request=true` instead";
+            needs("a monitor, which only reports", expected)
+        } else if is_in(&monitoring::OBSERVERS) && scenario.monitors.is_empty() {
+            needs("a monitor", "`monitors=[(probe: Ping)]` as well")
+        } else if is_in(&monitoring::OBSERVERS) {
+            needs("a cluster's clients", "a `workload` with `clients`")
+        } else if is_in(&overload::LOAD) && scenario.service.is_none() {
+            needs("nodes of limited capacity", "`service.time=2ms` as well")
+        } else {
+            Wording::new(format!("this run has no switch `{switch}`"), one_of(available))
+        }
     }
 }
 
+/// Returns the kind of health check that a switch controls, if any.
 fn probe_of(switch: &str) -> Option<Probe> {
     let probes = [Probe::Deep, Probe::Synthetic, Probe::Anomaly];
     probes.into_iter().find(|probe| probe.switch() == Some(switch))

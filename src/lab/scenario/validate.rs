@@ -1,12 +1,20 @@
 //! Semantic validation of a scenario. Each error has the path to the invalid value.
+//!
+//! `check_scenario` stops at the first error. A helper that checks one part, such as a fault,
+//! returns a path relative to that part, and its caller adds the prefix with `Problem::under`.
+//!
+//! A *switch* is a feature toggle that can change during a run. An *oracle* checks one property of
+//! a run. A *service graph* (`Mesh`) is a set of services that takes the place of a protocol.
 
 use std::collections::BTreeSet;
 
 use super::{
-    Expectation, LatencySpec, PlannedFault, Scenario, resolve_service_graph, validate_topology,
+    BoundsSpec, CellSpec, Expectation, LatencySpec, NetworkSpec, PlannedFault, Scenario,
+    build_simulation, expectations, former_rules, resolve_service_graph, slo, validate_topology,
 };
 use crate::english;
-use crate::faults::FaultSpec;
+use crate::faults::random_schedule::STORMY;
+use crate::faults::{FaultSpec, InvalidFault};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
@@ -51,37 +59,30 @@ pub const PROBE_THRESHOLD_MAX: u16 = 100;
 pub const RUN_MAX: Span = Span::secs(3_600);
 /// Maximum message latency, disk latency, service time or timeout.
 pub const WAIT_MAX: Span = Span::secs(60);
+/// Minimum message latency: one clock tick.
+const LATENCY_MIN: Span = ONE_TICK;
+/// The shortest duration above zero.
+const ONE_TICK: Span = Span(1);
+/// Maximum number of failures that a circuit breaker may require before it opens.
+const BREAKER_FAILURES_MAX: u64 = 1_000;
 
 pub(crate) type Checked = Result<(), Problem>;
 
 /// Validates a scenario.
 pub(crate) fn check_scenario(scenario: &Scenario) -> Checked {
     check_title(&scenario.title)?;
-    check_matrix_cell(scenario)?;
-    if let ProtocolSpec::Mesh(spec) = &scenario.protocol
-        && spec.parts.nodes() > NODES_MAX
-    {
-        let services = spec.parts.iter().filter(|(_, service)| service.calls.is_none());
-        let total =
-            english::thousands(services.map(|(_, service)| u64::from(service.copies)).sum::<u64>());
-        let message = format!("the services have {total} instances in total");
-        let expected = format!("at most {}", english::thousands(NODES_MAX));
-        return Err(Problem::at(&[Field("protocol")], message, expected));
+    if let Some(cell) = &scenario.cell {
+        check_matrix_cell(cell)?;
+        check_cell_expectations(cell, &scenario.expect)?;
     }
-    check_number(&[Field("nodes")], u64::from(scenario.nodes), 1, u64::from(NODES_MAX))?;
+
+    check_node_count(scenario)?;
     check_protocol(&scenario.protocol, scenario.nodes)?;
     validate_topology::check_topology(&scenario.topology, scenario.nodes)?;
     validate_topology::check_versions(scenario)?;
-    let network = &scenario.network;
-    check_latency(&[Field("network"), Field("latency")], &network.latency, LATENCY_MIN)?;
-    for (name, far) in
-        [("cross_zone", &network.cross_zone), ("cross_region", &network.cross_region)]
-    {
-        if let Some(far) = far {
-            check_latency(&[Field("network"), Field(name)], far, LATENCY_MIN)?;
-        }
-    }
+    check_network(&scenario.network)?;
     check_latency(&[Field("disk"), Field("sync")], &scenario.disk.sync, Span::ZERO)?;
+
     if let WorkloadSpec::Register(spec) = &scenario.workload {
         check_register(spec).map_err(|problem| problem.under(&[Field("workload")]))?;
         check_deletes(spec, &scenario.protocol)?;
@@ -89,26 +90,17 @@ pub(crate) fn check_scenario(scenario: &Scenario) -> Checked {
     check_service(scenario)?;
     check_mechanisms(scenario)?;
     check_monitors(scenario)?;
-    let bounds = &scenario.bounds;
-    let named = [
-        ("on_time", bounds.on_time),
-        ("progress_within", bounds.progress_within),
-        ("lag", bounds.lag),
-    ];
-    for (name, bound) in named {
-        check_span(&[Field("bounds"), Field(name)], bound, Span(1), RUN_MAX)?;
-    }
+    check_bounds(&scenario.bounds)?;
     check_span(&[Field("until")], scenario.until, TIMER_MIN, RUN_MAX)?;
+
     check_scheduled_faults(scenario)?;
     script::validate::check_script(scenario)?;
     check_switches(scenario)?;
-    super::slo::validate(scenario)?;
+    slo::validate(scenario)?;
     check_expectations(scenario)
 }
 
-/// Minimum message latency: one clock tick.
-const LATENCY_MIN: Span = Span(1);
-
+/// Fails with a problem at `path` unless the condition `holds`.
 pub(crate) fn require(
     holds: bool,
     path: &[Step],
@@ -130,79 +122,124 @@ pub(super) fn check_span(path: &[Step], found: Span, low: Span, high: Span) -> C
     require((low..=high).contains(&found), path, message, expected)
 }
 
-pub(crate) fn check_name(path: &[Step], found: &str, what: &str) -> Checked {
-    let fits = !found.is_empty() && found.chars().count() <= NAME_CHARS_MAX;
-    let plain = found.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
+/// Checks the length of a list. `plural` names its items in the message.
+pub(super) fn check_count(path: &[Step], count: usize, max: usize, plural: &str) -> Checked {
+    let message = format!("too many {plural}: {count}");
+    require(count <= max, path, message, format!("at most {max} {plural}"))
+}
+
+/// Checks a name that the file chooses for something, such as a fault or a zone.
+pub(crate) fn check_name(path: &[Step], found: &str, noun: &str) -> Checked {
+    let has_valid_length = (1..=NAME_CHARS_MAX).contains(&found.chars().count());
+    let has_valid_chars =
+        found.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
+    let message = format!("this isn't a valid {noun} name");
     let expected =
         format!("1 to {NAME_CHARS_MAX} letters, digits, `-`, `_` or `.`, such as \"cut-1\"");
-    require(fits && plain, path, format!("this isn't a valid {what} name"), expected)
+    require(has_valid_length && has_valid_chars, path, message, expected)
+}
+
+/// Creates the problem for a name that is not `known`. It lists those that are, and suggests the
+/// closest.
+pub(super) fn unknown_name(path: &[Step], message: String, found: &str, known: &[&str]) -> Problem {
+    Problem { help: did_you_mean(found, known), ..Problem::at(path, message, one_of(known)) }
 }
 
 fn check_title(title: &str) -> Checked {
     let length = title.chars().count();
-    let line = !title.trim().is_empty() && !title.chars().any(char::is_control);
+    let is_one_line = !title.trim().is_empty() && !title.chars().any(char::is_control);
     let expected = format!("one line of 1 to {TITLE_CHARS_MAX} characters");
-    let fits = line && length <= TITLE_CHARS_MAX;
-    require(fits, &[Field("title")], "this isn't a valid title", expected)
+    let is_valid = is_one_line && length <= TITLE_CHARS_MAX;
+    require(is_valid, &[Field("title")], "this isn't a valid title", expected)
 }
 
-fn check_matrix_cell(scenario: &Scenario) -> Checked {
-    let Some(cell) = &scenario.cell else { return Ok(()) };
-    check_name(&[Field("cell"), Field("id")], &cell.id, "cell")?;
-    let known: Vec<&str> = faults::FAULTS.iter().map(|class| class.name).collect();
-    if known.contains(&cell.class.as_str()) {
-        let stormy = crate::faults::random_schedule::STORMY;
-        let fits = cell.storm == 0 || stormy.contains(&cell.class.as_str());
-        let message = format!("random faults cannot be generated for the class `{}`", cell.class);
-        let path = [Field("cell"), Field("storm")];
-        require(fits, &path, message, format!("0, or a class that is {}", one_of(&stormy)))?;
-        check_number(&path, u64::from(cell.storm), 0, RANDOM_FAULTS_MAX)?;
-        return check_cell_expectations(scenario);
+/// Checks the scenario's `cell`, which places it in the `faultlab matrix` table.
+fn check_matrix_cell(cell: &CellSpec) -> Checked {
+    let id_path = [Field("cell"), Field("id")];
+    check_name(&id_path, &cell.id, "cell")?;
+
+    let class = cell.class.as_str();
+    let classes: Vec<&str> = faults::FAULTS.iter().map(|class| class.name).collect();
+    if !classes.contains(&class) {
+        let message = format!("`{class}` isn't a failure class");
+        return Err(unknown_name(&[Field("cell"), Field("class")], message, class, &classes));
     }
-    let message = format!("`{}` isn't a failure class", cell.class);
-    let path = [Field("cell"), Field("class")];
-    let mut problem = Problem::at(&path, message, one_of(&known));
-    problem.help = did_you_mean(&cell.class, &known);
-    Err(problem)
-}
 
-/// Checks the scenario's `cell.id`, which places it in the `faultlab matrix` table. The id's prefix
-/// must agree with the scenario's expectations: `S` if the protocol survives the faults, `V` if it
-/// fails.
-fn check_cell_expectations(scenario: &Scenario) -> Checked {
-    let Some(cell) = &scenario.cell else { return Ok(()) };
-    let path = [Field("cell"), Field("id")];
-    let (kind, number) = cell.id.split_at_checked(1).unwrap_or_default();
-    let numbered = number.starts_with(|c: char| c.is_ascii_digit());
+    let random_faults = cell.storm;
+    let can_generate = STORMY.contains(&class);
+    let path = [Field("cell"), Field("storm")];
+    let message = format!("random faults cannot be generated for the class `{class}`");
+    let expected = format!("0, or a class that is {}", one_of(&STORMY));
+    require(random_faults == 0 || can_generate, &path, message, expected)?;
+    check_number(&path, u64::from(random_faults), 0, RANDOM_FAULTS_MAX)?;
+
+    let (letter, number) = cell.id.split_at_checked(1).unwrap_or_default();
+    let is_valid_id =
+        matches!(letter, "S" | "V") && number.starts_with(|c: char| c.is_ascii_digit());
     let message = format!("`{}` isn't a valid cell id", cell.id);
     let expected = "`S` (survives) or `V` (violates) and a number, such as \"S1\"";
-    require(matches!(kind, "S" | "V") && numbered, &path, message, expected)?;
-    let breaks = scenario.expect.iter().any(|e| !matches!(e, Expectation::Held(_)));
-    let fails = |e: &Expectation| matches!(e, Expectation::Violated(_) | Expectation::Stalled(_));
+    require(is_valid_id, &id_path, message, expected)
+}
+
+/// Checks that the letter of a cell's id agrees with the scenario's expectations: `S` if the
+/// protocol survives the faults, `V` if it fails.
+fn check_cell_expectations(cell: &CellSpec, expectations: &[Expectation]) -> Checked {
+    let is_consistent = if cell.id.starts_with('V') {
+        expectations.iter().any(|expectation| !matches!(expectation, Expectation::Held(_)))
+    } else {
+        expectations.iter().all(|expectation| {
+            matches!(expectation, Expectation::Held(_) | Expectation::Deviation(_))
+        })
+    };
     let message = format!("the expectations don't match the cell `{}`", cell.id);
-    let fits = if kind == "V" { breaks } else { !scenario.expect.iter().any(fails) };
     let expected = "`Violated`, `Stalled` or `Deviation` in a V cell, and neither `Violated` nor \
                     `Stalled` in an S cell";
-    require(fits, &[Field("expect")], message, expected)
+    require(is_consistent, &[Field("expect")], message, expected)
+}
+
+fn check_node_count(scenario: &Scenario) -> Checked {
+    if let ProtocolSpec::Mesh(spec) = &scenario.protocol
+        && spec.parts.nodes() > NODES_MAX
+    {
+        // An entry with a request rate (`calls`) is a traffic source, which has no instances.
+        let services = spec.parts.iter().filter(|(_, service)| service.calls.is_none());
+        let total: u64 = services.map(|(_, service)| u64::from(service.copies)).sum();
+        let message = format!("the services have {} instances in total", english::thousands(total));
+        let expected = format!("at most {}", english::thousands(NODES_MAX));
+        return Err(Problem::at(&[Field("protocol")], message, expected));
+    }
+    check_number(&[Field("nodes")], u64::from(scenario.nodes), 1, u64::from(NODES_MAX))
 }
 
 fn check_protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
     if let ProtocolSpec::Mesh(spec) = protocol {
         resolve_service_graph::validate_graph(spec)?;
     }
-    protocol.check(nodes).map_err(|wrong| {
+    protocol.check(nodes).map_err(|error| {
         // Report the error at `protocol.<field>`. The exception is `nodes`, which is a top-level
         // field of the scenario file.
-        let path = [Field("protocol"), Field(wrong.field)];
-        let path = if wrong.field == "nodes" { &path[1..] } else { &path[..] };
-        Problem::at(path, wrong.message, wrong.expected)
+        let path = [Field("protocol"), Field(error.field)];
+        let path = if error.field == "nodes" { &path[1..] } else { &path[..] };
+        Problem::at(path, error.message, error.expected)
     })
 }
 
+fn check_network(network: &NetworkSpec) -> Checked {
+    let path = |field| [Field("network"), Field(field)];
+    check_latency(&path("latency"), &network.latency, LATENCY_MIN)?;
+    if let Some(latency) = &network.cross_zone {
+        check_latency(&path("cross_zone"), latency, LATENCY_MIN)?;
+    }
+    if let Some(latency) = &network.cross_region {
+        check_latency(&path("cross_region"), latency, LATENCY_MIN)?;
+    }
+    Ok(())
+}
+
 fn check_range(path: &[Step], found: &SpanRange, low: Span, high: Span) -> Checked {
-    let fits = *found.0.start() >= low && *found.0.end() <= high;
+    let is_in_range = *found.0.start() >= low && *found.0.end() <= high;
     let message = format!("`{found}` is out of range");
-    require(fits, path, message, format!("durations from {low} to {high}"))
+    require(is_in_range, path, message, format!("durations from {low} to {high}"))
 }
 
 fn check_latency(path: &[Step], spec: &LatencySpec, low: Span) -> Checked {
@@ -217,23 +254,27 @@ fn check_latency(path: &[Step], spec: &LatencySpec, low: Span) -> Checked {
     }
 }
 
+/// Checks a register workload, whose clients read and write keys.
 fn check_register(spec: &RegisterSpec) -> Checked {
     check_number(&[Field("clients")], u64::from(spec.clients), 0, u64::from(CLIENTS_MAX))?;
     let rate = u64::from(spec.rate_per_second);
     check_number(&[Field("rate_per_second")], rate, 1, u64::from(CALLS_PER_SECOND_MAX))?;
     check_number(&[Field("keys")], spec.keys, 1, KEYS_MAX)?;
     check_number(&[Field("reads_percent")], u64::from(spec.reads_percent), 0, 100)?;
+
     check_span(&[Field("start")], spec.start, Span::ZERO, RUN_MAX)?;
     check_span(&[Field("timeout")], spec.timeout, TIMER_MIN, WAIT_MAX)?;
     check_span(&[Field("deadline")], spec.deadline, TIMER_MIN, WAIT_MAX)?;
     let message = format!("the deadline `{}` is shorter than one attempt", spec.deadline);
     let expected = format!("at least the timeout of one attempt, {}", spec.timeout);
     require(spec.deadline >= spec.timeout, &[Field("deadline")], message, expected)?;
+
     let percent = u64::from(spec.retry_budget_percent);
     check_number(&[Field("retry_budget_percent")], percent, 0, 100)?;
     let failures = u64::from(spec.breaker.failures);
-    check_number(&[Field("breaker"), Field("failures")], failures, 1, 1_000)?;
+    check_number(&[Field("breaker"), Field("failures")], failures, 1, BREAKER_FAILURES_MAX)?;
     check_span(&[Field("breaker"), Field("open")], spec.breaker.open, TIMER_MIN, WAIT_MAX)?;
+
     let (field, wait) = match spec.retry {
         RetrySpec::Never => return Ok(()),
         RetrySpec::Fixed { wait, .. } => (Field("wait"), wait),
@@ -251,23 +292,23 @@ fn check_deletes(spec: &RegisterSpec, protocol: &ProtocolSpec) -> Checked {
     let path = [Field("workload"), Field("deletes_percent")];
     check_number(&path, u64::from(spec.deletes_percent), 0, 100)?;
     let entry = protocol.entry();
-    let knows = spec.deletes_percent == 0 || entry.judged.contains(&"resurrection");
+    let is_supported = spec.deletes_percent == 0 || entry.judged.contains(&"resurrection");
     let message = format!("`{}` does not support deletes", entry.name);
-    require(knows, &path, message, "0, or a protocol that supports deletes, such as Gossip")
+    require(is_supported, &path, message, "0, or a protocol that supports deletes, such as Gossip")
 }
 
 fn check_service(scenario: &Scenario) -> Checked {
     let Some(spec) = &scenario.service else { return Ok(()) };
     let path = |field| [Field("service"), Field(field)];
-    check_span(&path("time"), spec.time, Span(1), WAIT_MAX)?;
+    check_span(&path("time"), spec.time, ONE_TICK, WAIT_MAX)?;
     check_span(&path("message"), spec.message, Span::ZERO, WAIT_MAX)?;
     check_number(&path("queue"), u64::from(spec.queue), 1, QUEUE_MAX)
 }
 
 fn check_mechanisms(scenario: &Scenario) -> Checked {
     let mut seen = BTreeSet::new();
-    for (k, mechanism) in scenario.mechanisms.iter().enumerate() {
-        let path = [Field("mechanisms"), Item(k)];
+    for (index, mechanism) in scenario.mechanisms.iter().enumerate() {
+        let path = [Field("mechanisms"), Item(index)];
         let message = format!("`{mechanism:?}` is named twice");
         require(seen.insert(mechanism), &path, message, "each mechanism once")?;
     }
@@ -275,46 +316,48 @@ fn check_mechanisms(scenario: &Scenario) -> Checked {
 }
 
 fn check_monitors(scenario: &Scenario) -> Checked {
-    let path = [Field("monitors")];
-    let message = format!("too many monitors: {}", scenario.monitors.len());
-    let expected = format!("at most {MONITORS_MAX} monitors");
-    require(scenario.monitors.len() <= MONITORS_MAX, &path, message, expected)?;
-    for (k, monitor) in scenario.monitors.iter().enumerate() {
-        let inside = |field| [path[0], Item(k), Field(field)];
-        check_span(&inside("every"), monitor.every, TIMER_MIN, WAIT_MAX)?;
-        let message =
-            format!("the probe timeout `{}` is longer than the probe interval", monitor.timeout);
-        let expected = format!("`timeout`: no longer than `interval`, {}", monitor.every);
-        require(monitor.timeout <= monitor.every, &inside("timeout"), message, expected)?;
-        check_span(&inside("timeout"), monitor.timeout, TIMER_MIN, WAIT_MAX)?;
-        check_number(
-            &inside("misses"),
-            u64::from(monitor.misses),
-            1,
-            u64::from(PROBE_THRESHOLD_MAX),
-        )?;
+    check_count(&[Field("monitors")], scenario.monitors.len(), MONITORS_MAX, "monitors")?;
+    for (index, monitor) in scenario.monitors.iter().enumerate() {
+        let path = |field| [Field("monitors"), Item(index), Field(field)];
+        let interval = monitor.every;
+        check_span(&path("every"), interval, TIMER_MIN, WAIT_MAX)?;
+
+        let timeout = monitor.timeout;
+        let message = format!("the probe timeout `{timeout}` is longer than the probe interval");
+        let expected = format!("`timeout`: no longer than `interval`, {interval}");
+        require(timeout <= interval, &path("timeout"), message, expected)?;
+        check_span(&path("timeout"), timeout, TIMER_MIN, WAIT_MAX)?;
+
+        let failure_threshold = u64::from(monitor.misses);
+        check_number(&path("misses"), failure_threshold, 1, u64::from(PROBE_THRESHOLD_MAX))?;
     }
     Ok(())
 }
 
+fn check_bounds(bounds: &BoundsSpec) -> Checked {
+    let path = |field| [Field("bounds"), Field(field)];
+    check_span(&path("on_time"), bounds.on_time, ONE_TICK, RUN_MAX)?;
+    check_span(&path("progress_within"), bounds.progress_within, ONE_TICK, RUN_MAX)?;
+    check_span(&path("lag"), bounds.lag, ONE_TICK, RUN_MAX)
+}
+
 fn check_scheduled_faults(scenario: &Scenario) -> Checked {
-    let path = [Field("faults")];
-    let message = format!("too many faults: {}", scenario.faults.len());
-    let expected = format!("at most {FAULTS_MAX} faults");
-    require(scenario.faults.len() <= FAULTS_MAX, &path, message, expected)?;
+    check_count(&[Field("faults")], scenario.faults.len(), FAULTS_MAX, "faults")?;
     let mut seen = BTreeSet::new();
-    for (k, planned) in scenario.faults.iter().enumerate() {
-        check_fault(planned, scenario).map_err(|problem| problem.under(&[path[0], Item(k)]))?;
+    for (index, planned) in scenario.faults.iter().enumerate() {
+        check_fault(planned, scenario)
+            .map_err(|problem| problem.under(&[Field("faults"), Item(index)]))?;
+
+        let id_path = [Field("faults"), Item(index), Field("id")];
         let message = format!("the id `{}` is given twice", planned.id);
-        let expected = "a unique id";
-        require(seen.insert(&planned.id), &[path[0], Item(k), Field("id")], message, expected)?;
+        require(seen.insert(&planned.id), &id_path, message, "a unique id")?;
     }
     Ok(())
 }
 
 fn check_fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     check_name(&[Field("id")], &planned.id, "fault")?;
-    before_the_end(&[Field("at")], planned.at, scenario.until)?;
+    check_before_end(&[Field("at")], planned.at, scenario.until)?;
     if let Some(until) = planned.until {
         let message = format!("`{until}` is not after the fault begins");
         let expected = format!("a time after {}", planned.at);
@@ -327,74 +370,90 @@ fn check_fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
 /// Validates a scheduled fault's `fault` field: its parameters must be valid, and its targets must
 /// exist in the scenario.
 pub(crate) fn check_fault_spec(planned: &PlannedFault, scenario: &Scenario) -> Checked {
-    let aimed = scenario.protocol.has_leader() || !planned.fault.wants_leader();
-    let message = format!("{} has no leader", scenario.protocol.entry().name);
-    let names = crate::lab::Names::of(scenario);
-    let example = names.iter().find(|(who, _)| who.is_node()).map_or("n1", |(_, name)| name);
-    let expected = format!("a specific node, such as `Node({example:?})`");
-    require(aimed, &[Field("fault")], message, expected)?;
-    let fails_fast =
+    if planned.fault.wants_leader() && !scenario.protocol.has_leader() {
+        return Err(no_leader(scenario));
+    }
+
+    let needs_service_graph =
         matches!(planned.fault.inner(), FaultSpec::Kill { .. } | FaultSpec::Errors { .. });
-    let message = "this fault applies only to a service graph (`Mesh`)";
-    let expected = "`CrashStop`, `CrashRecovery` or `Gray`";
-    require(!fails_fast || scenario.services().is_some(), &[Field("fault")], message, expected)?;
-    let aimed = resolve_service_graph::resolve_targets(scenario, &planned.fault);
-    faults::check(&aimed, scenario.nodes).map_err(|wrong| {
-        let mut path = vec![Field("fault"), Field(wrong.field)];
-        if let Some(member) = wrong.member {
-            path.extend([Item(0), Item(member)]);
-        } else if wrong.names_a_node {
-            path.push(Item(0));
-        }
-        let misnamed = resolve_service_graph::unknown_target(scenario, &aimed, &path);
-        misnamed.unwrap_or_else(|| Problem::at(&path, wrong.message, wrong.expected))
-    })?;
+    if needs_service_graph && scenario.services().is_none() {
+        let message = "this fault applies only to a service graph (`Mesh`)";
+        let expected = "`CrashStop`, `CrashRecovery` or `Gray`";
+        return Err(Problem::at(&[Field("fault")], message, expected));
+    }
+
+    let resolved = resolve_service_graph::resolve_targets(scenario, &planned.fault);
+    if let Err(error) = faults::check(&resolved, scenario.nodes) {
+        let path = invalid_fault_path(&error);
+        // In a service graph, describe a bad target by service names instead of node addresses.
+        let unknown_target = resolve_service_graph::unknown_target(scenario, &resolved, &path);
+        return Err(
+            unknown_target.unwrap_or_else(|| Problem::at(&path, error.message, error.expected))
+        );
+    }
+
     validate_topology::check_link_endpoints(planned, scenario)?;
     validate_topology::check_failure_domain(planned, scenario)?;
     validate_topology::check_drifted_setting(planned, scenario)
 }
 
+/// Describes a fault that targets the leader of a protocol that has none.
+fn no_leader(scenario: &Scenario) -> Problem {
+    let names = resolve_service_graph::Names::of(scenario);
+    let example = names.instances().next().unwrap_or("n1");
+    let message = format!("{} has no leader", scenario.protocol.entry().name);
+    let expected = format!("a specific node, such as `Node({example:?})`");
+    Problem::at(&[Field("fault")], message, expected)
+}
+
+/// Returns the path to a fault's invalid value. For an invalid node, it leads into `Node(…)` or
+/// `Nodes([…])`.
+fn invalid_fault_path(error: &InvalidFault) -> Vec<Step> {
+    let mut path = vec![Field("fault"), Field(error.field)];
+    if let Some(member) = error.member {
+        path.extend([Item(0), Item(member)]);
+    } else if error.names_a_node {
+        path.push(Item(0));
+    }
+    path
+}
+
 /// Validates the scenario's `switches` list. This builds the simulated world to learn the valid
 /// names, so the rest of the scenario must be validated first.
 fn check_switches(scenario: &Scenario) -> Checked {
+    // The lines of a script are stored among the switches, and are checked separately.
     let switches: Vec<_> =
-        scenario.switches.iter().filter(|it| script::Line::of(it).is_none()).collect();
+        scenario.switches.iter().filter(|planned| script::Line::of(planned).is_none()).collect();
     if switches.is_empty() {
         return Ok(());
     }
-    let path = [Field("switches")];
-    let message = format!("too many switches: {}", switches.len());
-    let expected = format!("at most {SWITCHES_MAX} switches");
-    require(switches.len() <= SWITCHES_MAX, &path, message, expected)?;
-    let known = super::build_simulation::switches(scenario);
-    for (k, planned) in switches.iter().enumerate() {
-        let path = |field| [path[0], Item(k), Field(field)];
-        before_the_end(&path("at"), planned.at, scenario.until)?;
-        if !known.contains(&planned.switch.as_str())
-            && !super::former_rules::is_switch(scenario, planned)
-        {
-            let message = format!("this run has no switch `{}`", planned.switch);
-            let mut problem = Problem::at(&path("switch"), message, one_of(&known));
-            problem.help = did_you_mean(&planned.switch, &known);
-            return Err(problem);
+    check_count(&[Field("switches")], switches.len(), SWITCHES_MAX, "switches")?;
+
+    let available = build_simulation::switches(scenario);
+    for (index, planned) in switches.iter().enumerate() {
+        let path = |field| [Field("switches"), Item(index), Field(field)];
+        check_before_end(&path("at"), planned.at, scenario.until)?;
+
+        let name = planned.switch.as_str();
+        // A switch that restores the behaviour of an earlier release is valid, although not listed.
+        if !available.contains(&name) && !former_rules::is_switch(scenario, planned) {
+            let message = format!("this run has no switch `{name}`");
+            return Err(unknown_name(&path("switch"), message, name, &available));
         }
     }
     Ok(())
 }
 
-fn before_the_end(path: &[Step], at: Span, until: Span) -> Checked {
+fn check_before_end(path: &[Step], at: Span, until: Span) -> Checked {
     let message = format!("`{at}` is not before the end of the run");
     require(at < until, path, message, format!("a time before {until}"))
 }
 
 fn check_expectations(scenario: &Scenario) -> Checked {
-    let path = [Field("expect")];
-    let message = format!("too many expectations: {}", scenario.expect.len());
-    let expected = format!("at most {EXPECTATIONS_MAX} expectations");
-    require(scenario.expect.len() <= EXPECTATIONS_MAX, &path, message, expected)?;
+    check_count(&[Field("expect")], scenario.expect.len(), EXPECTATIONS_MAX, "expectations")?;
     let mut seen: BTreeSet<&str> = BTreeSet::new();
-    for (k, expectation) in scenario.expect.iter().enumerate() {
-        let path = [path[0], Item(k), Item(0)];
+    for (index, expectation) in scenario.expect.iter().enumerate() {
+        let path = [Field("expect"), Item(index), Item(0)];
         check_expected_property(expectation, scenario).map_err(|problem| problem.under(&path))?;
         let property = expectation.property();
         let message = format!("`{property}` is expected twice");
@@ -407,28 +466,45 @@ fn check_expectations(scenario: &Scenario) -> Checked {
 /// for the property, and that oracle must be able to give the expected verdict. Any oracle can give
 /// `Held`; which other verdicts it can give depends on the property's severity.
 fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Checked {
-    let judged = super::build_simulation::judged(scenario);
-    let (found, what) = (expectation.property(), expectation.word());
-    let suits = |grade| {
-        let interrupted = what == "Deviation" && grade == Severity::Stall;
-        what == "Held" || interrupted || what == Expectation::broken(grade)
-    };
-    let kinds = ORACLES.iter().filter(|kind| judged.contains(&kind.property));
-    let suited = kinds.filter(|kind| suits(kind.grade));
-    if suited.clone().any(|kind| kind.property == found) {
+    let property = expectation.property();
+    let checked = build_simulation::judged(scenario);
+    let valid_ids: Vec<&'static str> = ORACLES
+        .iter()
+        .filter(|oracle| {
+            checked.contains(&oracle.property) && can_be_met(expectation, oracle.grade)
+        })
+        .map(|oracle| oracle.property)
+        .collect();
+    if valid_ids.contains(&property) {
         return Ok(());
     }
-    let name = |id| super::expectations::file_name(id, what != "Deviation");
-    let known: Vec<&str> = suited.clone().map(|kind| name(kind.property)).collect();
-    let message = format!("`{found}` isn't a property that can be expected as `{what}`");
-    let mut problem = Problem::at(&[], message, one_of(&known));
-    problem.help = match oracles::find(found) {
-        Some(kind) if judged.contains(&found) => {
-            Some(format!("write `{}(\"{found}\")`", Expectation::broken(kind.grade)))
+
+    let is_guarantee = !matches!(expectation, Expectation::Deviation(_));
+    let valid_names: Vec<&str> =
+        valid_ids.iter().map(|id| expectations::file_name(id, is_guarantee)).collect();
+    // The property is either checked but expected with the wrong variant, or exists but is not
+    // checked in this scenario, or is misspelled.
+    let help = match oracles::find(property) {
+        Some(oracle) if checked.contains(&property) => {
+            Some(format!("write `{}(\"{property}\")`", Expectation::broken(oracle.grade)))
         }
-        Some(_) => oracles::needs(found).map(|field| format!("it needs `{field}` in the scenario")),
-        None => did_you_mean(found, &known)
-            .or_else(|| did_you_mean(found, &suited.map(|kind| kind.property).collect::<Vec<_>>())),
+        Some(_) => {
+            oracles::needs(property).map(|field| format!("it needs `{field}` in the scenario"))
+        }
+        None => did_you_mean(property, &valid_names).or_else(|| did_you_mean(property, &valid_ids)),
     };
-    Err(problem)
+    let variant = expectation.word();
+    let message = format!("`{property}` isn't a property that can be expected as `{variant}`");
+    Err(Problem { help, ..Problem::at(&[], message, one_of(&valid_names)) })
+}
+
+/// Returns whether an oracle of this severity can give the verdict that `expectation` asks for.
+fn can_be_met(expectation: &Expectation, severity: Severity) -> bool {
+    match expectation {
+        Expectation::Held(_) => true,
+        Expectation::Violated(_) => matches!(severity, Severity::Breach | Severity::Failure),
+        Expectation::Stalled(_) => severity == Severity::Stall,
+        // For a liveness property, this means a stall that later ended.
+        Expectation::Deviation(_) => matches!(severity, Severity::Deviation | Severity::Stall),
+    }
 }

@@ -1,12 +1,16 @@
 //! Validation of a scenario's topology, software versions and failure domains.
+//!
+//! A *failure domain* is a group of nodes that one cause can take down together: a rack, a zone, a
+//! region or a software version. A *correlated* fault affects a whole domain.
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
+
 use super::validate::{Checked, ZONES_MAX, check_name, check_number, require};
-use super::{PlannedFault, Scenario, TopologySpec, VersionsSpec, build_simulation};
+use super::{PlaceSpec, PlannedFault, Scenario, TopologySpec, VersionsSpec, build_simulation};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::parse::Problem;
-use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::sim::{Address, Domain, Topology};
@@ -18,56 +22,56 @@ impl Scenario {
     /// Returns whether all nodes share one failure domain of the given kind, such as one zone or
     /// one rack.
     pub fn is_one(&self, domain: Domain) -> bool {
-        build_simulation::locations_and_versions(self)
-            .windows(2)
-            .all(|two| two[0].name(domain) == two[1].name(domain))
+        let locations = build_simulation::locations_and_versions(self);
+        locations.iter().map(|location| location.name(domain)).all_equal()
     }
 
     /// Returns the name of the failure domain that a node is in, unless it has none.
     pub(crate) fn domain_of(&self, node: Address, domain: Domain) -> Option<String> {
-        let places = build_simulation::locations_and_versions(self);
-        Some(places.get(node.index())?.name(domain)).filter(|name| !name.is_empty())
+        let name = build_simulation::locations_and_versions(self).get(node.index())?.name(domain);
+        if name.is_empty() { None } else { Some(name) }
     }
 }
 
 pub(crate) fn check_topology(spec: &TopologySpec, nodes: u16) -> Checked {
-    let field = |field| [Field("topology"), Field(field)];
     match spec {
         TopologySpec::Together => Ok(()),
-        TopologySpec::Spread { zones: each } => check_zones(&field("zones"), each),
-        TopologySpec::Packed { zones: each, per_zone } => {
-            check_zones(&field("zones"), each)?;
-            let found = u64::from(per_zone.unwrap_or(1));
-            check_number(&field("per_zone"), found, 1, u64::from(nodes))
+        TopologySpec::Spread { zones } => check_zones(zones),
+        TopologySpec::Packed { zones, per_zone } => {
+            check_zones(zones)?;
+            let path = [Field("topology"), Field("per_zone")];
+            check_number(&path, u64::from(per_zone.unwrap_or(1)), 1, u64::from(nodes))
         }
-        TopologySpec::Places(places) => {
-            let path = [Field("topology"), Item(0)];
-            let message = format!("there are {} places for {nodes} nodes", places.len());
-            let expected = format!("{nodes} places, one for each node");
-            require(places.len() == usize::from(nodes), &path, message, expected)?;
-            for (k, place) in places.iter().enumerate() {
-                let parts = [
-                    ("region", &place.region),
-                    ("zone", &place.zone),
-                    ("rack", &place.rack),
-                    ("version", &place.version),
-                ];
-                for (part, found) in parts.into_iter().filter(|(_, found)| !found.is_empty()) {
-                    check_name(&[path[0], path[1], Item(k), Field(part)], found, part)?;
-                }
-            }
-            Ok(())
-        }
+        TopologySpec::Places(places) => check_places(places, nodes)
+            .map_err(|problem| problem.under(&[Field("topology"), Item(0)])),
     }
 }
 
-fn check_zones(path: &[Step; 2], zones: &[String]) -> Checked {
+fn check_places(places: &[PlaceSpec], nodes: u16) -> Checked {
+    let message = format!("there are {} places for {nodes} nodes", places.len());
+    let expected = format!("{nodes} places, one for each node");
+    require(places.len() == usize::from(nodes), &[], message, expected)?;
+
+    for (index, PlaceSpec { region, zone, rack, version }) in places.iter().enumerate() {
+        let fields = [("region", region), ("zone", zone), ("rack", rack), ("version", version)];
+        for (field, name) in fields {
+            if !name.is_empty() {
+                check_name(&[Item(index), Field(field)], name, field)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn check_zones(zones: &[String]) -> Checked {
+    let path = [Field("topology"), Field("zones")];
     let message = format!("the number of zones, {}, is out of range", zones.len());
     let expected = format!("1 to {ZONES_MAX} zones");
-    require((1..=ZONES_MAX).contains(&zones.len()), path, message, expected)?;
+    require((1..=ZONES_MAX).contains(&zones.len()), &path, message, expected)?;
+
     let mut seen = BTreeSet::new();
-    for (k, zone) in zones.iter().enumerate() {
-        let path = [path[0], path[1], Item(k)];
+    for (index, zone) in zones.iter().enumerate() {
+        let path = [Field("topology"), Field("zones"), Item(index)];
         check_name(&path, zone, "zone")?;
         let message = format!("the zone `{zone}` is named twice");
         require(seen.insert(zone), &path, message, "each zone once")?;
@@ -76,24 +80,24 @@ fn check_zones(path: &[Step; 2], zones: &[String]) -> Checked {
 }
 
 pub(super) fn check_versions(scenario: &Scenario) -> Checked {
-    let path = [Field("versions")];
+    let field = Field("versions");
     match &scenario.versions {
         None => Ok(()),
-        Some(VersionsSpec::Same(version)) => check_name(&[path[0], Item(0)], version, "version"),
+        Some(VersionsSpec::Same(version)) => check_name(&[field, Item(0)], version, "version"),
         Some(VersionsSpec::InTurn(versions)) => {
             let message = format!("the number of versions, {}, is out of range", versions.len());
             let expected = format!("1 to {VERSIONS_MAX} versions");
-            require((1..=VERSIONS_MAX).contains(&versions.len()), &path, message, expected)?;
-            let mut each = versions.iter().enumerate();
-            each.try_for_each(|(k, version)| {
-                check_name(&[path[0], Item(0), Item(k)], version, "version")
-            })
+            require((1..=VERSIONS_MAX).contains(&versions.len()), &[field], message, expected)?;
+            for (index, version) in versions.iter().enumerate() {
+                check_name(&[field, Item(0), Item(index)], version, "version")?;
+            }
+            Ok(())
         }
         Some(VersionsSpec::Staggered { old, new, updated }) => {
-            check_name(&[path[0], Field("old")], old, "version")?;
-            check_name(&[path[0], Field("new")], new, "version")?;
-            let most = u64::from(scenario.nodes);
-            check_number(&[path[0], Field("updated")], u64::from(*updated), 0, most)
+            check_name(&[field, Field("old")], old, "version")?;
+            check_name(&[field, Field("new")], new, "version")?;
+            let nodes = u64::from(scenario.nodes);
+            check_number(&[field, Field("updated")], u64::from(*updated), 0, nodes)
         }
     }
 }
@@ -105,10 +109,11 @@ pub(crate) fn check_link_endpoints(planned: &PlannedFault, scenario: &Scenario) 
     else {
         return Ok(());
     };
-    let (clients, monitors) = (scenario.clients(), scenario.monitors.len() as u16);
+    let clients = scenario.clients();
+    let monitors = scenario.monitors.len() as u16;
     for (field, target) in [("from", from), ("to", to)] {
-        let named: &[Address] = match target {
-            Target::Node(one) => std::slice::from_ref(one),
+        let endpoints: &[Address] = match target {
+            Target::Node(node) => std::slice::from_ref(node),
             Target::Nodes(group) => group,
             Target::Leader
             | Target::NextLeader
@@ -116,18 +121,19 @@ pub(crate) fn check_link_endpoints(planned: &PlannedFault, scenario: &Scenario) 
             | Target::Chosen(_)
             | Target::Named(_) => &[],
         };
-        for who in named {
-            let (what, letter, count) = match who {
-                Address::Client(k) if *k > clients => ("client", 'c', clients),
-                Address::Monitor(k) if *k > monitors => ("monitor", 'm', monitors),
+        for address in endpoints {
+            // Clients and monitors are numbered from 1, so a number above their count is unknown.
+            let (noun, letter, count) = match address {
+                Address::Client(number) if *number > clients => ("client", 'c', clients),
+                Address::Monitor(number) if *number > monitors => ("monitor", 'm', monitors),
                 _ => continue,
             };
             let path = [Field("fault"), Field(field), Item(0)];
             let expected = match count {
-                0 => format!("a node, since the scenario has no {what}s"),
-                _ => format!("a {what} from {letter}1 to {letter}{count}, or a node"),
+                0 => format!("a node, since the scenario has no {noun}s"),
+                _ => format!("a {noun} from {letter}1 to {letter}{count}, or a node"),
             };
-            return Err(Problem::at(&path, format!("there is no {what} `{who}`"), expected));
+            return Err(Problem::at(&path, format!("there is no {noun} `{address}`"), expected));
         }
     }
     Ok(())
@@ -138,31 +144,30 @@ pub(crate) fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) 
     let FaultSpec::Correlated { domain, name: Some(name), .. } = planned.fault.inner() else {
         return Ok(());
     };
-    let places = build_simulation::locations_and_versions(scenario);
-    let whole: BTreeSet<String> = places.iter().map(|place| place.name(*domain)).collect();
+    let locations = build_simulation::locations_and_versions(scenario);
+    let targets = Topology::new(locations.clone()).named(*domain, name, scenario.nodes);
+    let matched_domains: BTreeSet<String> =
+        targets.iter().map(|node| locations[node.index()].name(*domain)).collect();
+    if matched_domains.len() == 1 {
+        return Ok(());
+    }
+
+    let all_domains: BTreeSet<String> =
+        locations.iter().map(|location| location.name(*domain)).collect();
     let known: Vec<&str> =
-        whole.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
-    let targets = Topology::new(places.clone()).named(*domain, name, scenario.nodes);
-    let within: BTreeSet<String> =
-        targets.iter().map(|who| places[who.index()].name(*domain)).collect();
-    let path = [Field("fault"), Field("name")];
-    let what = domain.word();
+        all_domains.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
+    let noun = domain.word();
     let expected = if known.is_empty() {
-        format!("`of: Node(\"n1\")`, since no {what} has a name here")
+        format!("`of: Node(\"n1\")`, since no {noun} has a name here")
     } else {
         one_of(&known)
     };
-    if within.len() > 1 {
-        let message = format!("`{name}` matches more than one {what}");
-        return Err(Problem::at(&path, message, expected));
-    }
+    let path = [Field("fault"), Field("name")];
     if targets.is_empty() {
-        let message = format!("the {what} `{name}` has no nodes");
-        let mut problem = Problem::at(&path, message, expected);
-        problem.help = did_you_mean(name, &known);
-        return Err(problem);
+        let problem = Problem::at(&path, format!("the {noun} `{name}` has no nodes"), expected);
+        return Err(Problem { help: did_you_mean(name, &known), ..problem });
     }
-    Ok(())
+    Err(Problem::at(&path, format!("`{name}` matches more than one {noun}"), expected))
 }
 
 /// Checks that the feature toggle named in an `OwnSetting` fault (configuration drift on some

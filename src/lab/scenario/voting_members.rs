@@ -17,6 +17,8 @@ pub struct VotingMembers<'a> {
 impl Scenario {
     /// Returns the voting members among `nodes`.
     pub fn deciders<'a>(&self, nodes: &'a [NodeSnapshot]) -> VotingMembers<'a> {
+        // If the protocol has no quorum, count all nodes, and use the number of crashes that it
+        // tolerates.
         let Some(quorum) = self.current_quorum(nodes, &[]) else {
             let spare = usize::from(self.bound().down);
             return VotingMembers { nodes: nodes.iter().collect(), spare };
@@ -33,6 +35,7 @@ impl Scenario {
     ) -> Option<Quorum> {
         match &self.protocol {
             ProtocolSpec::Raft(spec) if !spec.members.is_empty() => {
+                // A Raft node that is not a voting member has the role `Listener`.
                 let members = nodes.iter().filter(|node| node.glance.role != Role::Listener);
                 Some(raft::facts::quorum_of(members.map(|node| node.address).collect()))
             }

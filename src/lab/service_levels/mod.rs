@@ -3,6 +3,10 @@
 //!
 //! A [`Recorder`] collects the requests from a trace, and [`Recorder::levels`] measures them.
 //! `docs/service-levels.md` describes the objectives.
+//!
+//! A *traffic source* is a client or a group of clients. A *stream* is the requests of one kind
+//! from one source. Recovery is measured for each stream, and then summarised for each *group*: all
+//! requests, those of one kind, or those from one source.
 
 mod degradation;
 mod objectives;
@@ -21,9 +25,11 @@ pub(crate) use objectives::{Indicator, ObjectiveResult, Status, Value};
 pub(crate) use queues::QueueLevel;
 pub(crate) use recorder::Recorder;
 pub(crate) use recovery::Recovery;
+use recovery::StreamRecovery;
 pub(crate) use stats::{Stats, percentile};
 
 pub(crate) use crate::lab::scenario::slo::RequestGroup;
+use crate::oracles::client_harm::Period;
 use crate::protocols::mesh::Kind;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Instant, Span};
@@ -64,6 +70,10 @@ struct Request {
 }
 
 impl Request {
+    fn is_in(&self, group: RequestGroup) -> bool {
+        group.contains(self.source, self.kind)
+    }
+
     const fn is_success(&self) -> bool {
         matches!(self.state, State::Complete | State::Partial)
     }
@@ -72,8 +82,9 @@ impl Request {
         matches!(self.state, State::Failed | State::Overdue)
     }
 
-    /// Returns the request as an objective with the latency limit `within` sees it. It has failed
-    /// once it has taken longer, and until then it is undecided.
+    /// Returns the request as an objective with the latency limit `within` sees it. The request has
+    /// failed if it took longer. If it is unanswered and still within the limit, it is pending,
+    /// even if it is overdue by the usual measure.
     fn judged(self, within: Option<Span>) -> Request {
         let state = match within {
             Some(within) if self.latency > within => State::Failed,
@@ -123,6 +134,39 @@ pub(crate) struct GroupServiceLevel {
     is_partly_down: bool,
 }
 
+impl GroupServiceLevel {
+    /// Measures one group. `requests` and `streams` are those of all groups, and `periods` is the
+    /// number of fault periods.
+    fn new(
+        group: RequestGroup,
+        name: &str,
+        requests: &[Request],
+        streams: &[StreamRecovery],
+        periods: usize,
+    ) -> GroupServiceLevel {
+        let requests = || requests.iter().filter(|request| request.is_in(group));
+        let stats_of = |phase| Stats::of(requests().filter(|request| request.phase == phase));
+        let streams: Vec<&StreamRecovery> =
+            streams.iter().filter(|stream| group.contains(stream.source, stream.kind)).collect();
+
+        let slowest_recovery = streams.iter().map(|stream| stream.recovery).max();
+        let without_requests = if periods == 0 { Recovery::Unaffected } else { Recovery::Unknown };
+        let degraded_until = (0..periods)
+            .map(|period| streams.iter().filter_map(|stream| stream.degraded_until[period]).max());
+        GroupServiceLevel {
+            group,
+            name: name.to_owned(),
+            whole_run: Stats::of(requests()),
+            before: stats_of(Phase::Before),
+            during: stats_of(Phase::During),
+            after: stats_of(Phase::After),
+            recovery: slowest_recovery.unwrap_or(without_requests),
+            degraded_until: degraded_until.collect(),
+            is_partly_down: streams.iter().any(|stream| stream.is_down),
+        }
+    }
+}
+
 /// The success rates, latencies and recovery times of a run, measured up to a given time.
 #[derive(Clone, Debug)]
 pub(crate) struct ServiceLevels {
@@ -149,26 +193,12 @@ impl ServiceLevels {
         now: Instant,
     ) -> ServiceLevels {
         let streams = recovery::analyse(&mut requests, &faults);
-        let level = |(group, name): &(RequestGroup, String)| {
-            let own = || requests.iter().filter(|it| group.contains(it.source, it.kind));
-            let [before, during, after] = [Phase::Before, Phase::During, Phase::After]
-                .map(|phase| Stats::of(own().filter(|it| it.phase == phase)));
-            let streams = || streams.iter().filter(|it| group.contains(it.source, it.kind));
-            let last = |period: usize| streams().filter_map(|it| it.degraded_until[period]).max();
-            let unknown = if faults.is_empty() { Recovery::Unaffected } else { Recovery::Unknown };
-            GroupServiceLevel {
-                group: *group,
-                name: name.clone(),
-                whole_run: Stats::of(own()),
-                before,
-                during,
-                after,
-                recovery: streams().map(|it| it.recovery).max().unwrap_or(unknown),
-                degraded_until: (0..faults.len()).map(last).collect(),
-                is_partly_down: streams().any(|stream| stream.is_down),
-            }
-        };
-        let levels = groups.iter().map(level).collect();
+        let levels = groups
+            .iter()
+            .map(|(group, name)| {
+                GroupServiceLevel::new(*group, name, &requests, &streams, faults.len())
+            })
+            .collect();
         ServiceLevels { now, faults, levels, queues: Vec::new(), requests }
     }
 
@@ -178,9 +208,11 @@ impl ServiceLevels {
     }
 
     /// Lists each period from the start of a fault to the last request that it degraded.
-    pub(crate) fn degraded_periods(&self) -> impl Iterator<Item = (Instant, Instant)> {
+    pub(crate) fn degraded_periods(&self) -> impl Iterator<Item = Period> {
         let periods = self.faults.iter().zip(&self.overall().degraded_until);
-        periods.filter_map(|(fault, until)| Some((fault.start, (*until)?.max(fault.start))))
+        periods.filter_map(|(fault, until)| {
+            Some(Period { start: fault.start, end: (*until)?.max(fault.start) })
+        })
     }
 
     /// Lists the service levels per request type and per traffic source. Omits any group that is
@@ -191,22 +223,27 @@ impl ServiceLevels {
     }
 
     fn started_in(&self, period: Range<Instant>) -> &[Request] {
-        let [first, end] =
-            [period.start, period.end].map(|at| self.requests.partition_point(|it| it.start < at));
+        let first = self.requests.partition_point(|request| request.start < period.start);
+        let end = self.requests.partition_point(|request| request.start < period.end);
         &self.requests[first..end.max(first)]
     }
 
-    /// Returns when the first request of `period` to follow a fault was later than `slo` or, without one,
-    /// got a partial response.
+    /// Returns when a request that started in `period`, and not before the faults, was first seen
+    /// to be degraded. With an `slo`, that means exceeding it. Without one, it means a partial
+    /// response.
     pub(crate) fn first_degraded(
         &self,
         period: Range<Instant>,
         slo: Option<Span>,
     ) -> Option<Instant> {
-        let mut requests = self.started_in(period).iter().filter(|it| it.phase != Phase::Before);
-        let first =
-            requests.find(|it| slo.map_or(it.state == State::Partial, |slo| it.latency > slo))?;
-        Some(first.start + slo.unwrap_or(first.latency))
+        let mut requests =
+            self.started_in(period).iter().filter(|request| request.phase != Phase::Before);
+        if let Some(slo) = slo {
+            let late = requests.find(|request| request.latency > slo)?;
+            return Some(late.start + slo);
+        }
+        let partial = requests.find(|request| request.state == State::Partial)?;
+        Some(partial.start + partial.latency)
     }
 
     /// Counts the requests that started during `period`, by traffic source and kind.
@@ -221,7 +258,7 @@ impl ServiceLevels {
     /// Computes statistics for the requests in `group` that started during `period`.
     pub(crate) fn stats_between(&self, group: RequestGroup, period: Range<Instant>) -> Stats {
         let requests = self.started_in(period).iter();
-        Stats::of(requests.filter(|request| group.contains(request.source, request.kind)))
+        Stats::of(requests.filter(|request| request.is_in(group)))
     }
 
     /// Returns the statistics of a group's requests for each interval of length `step` from `start`

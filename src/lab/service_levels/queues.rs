@@ -1,13 +1,20 @@
 //! Measures the work behind message queues, which no user waits for.
+//!
+//! A [`MessageLog`] records when each message was enqueued and when it left its queue. From that it
+//! computes each queue's [`QueueLevel`]: the messages' ages and the number of dead letters.
+//!
+//! A *dead letter* is a message that the queue has given up delivering.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use super::percentile;
 use super::recorder::Stamp;
 use crate::lab::scenario::ServiceGraph;
 use crate::sim::{Address, CallEvent, EventId, Instant, Span};
 
-/// A queue counts as delayed if a fault multiplies its p99 age by this, and adds `DELAY_MIN`.
+/// A queue counts as delayed if its p99 age since the first fault exceeds `DELAY_FACTOR` times the
+/// earlier p99 age, plus `DELAY_MIN`.
 const DELAY_FACTOR: u64 = 3;
 const DELAY_MIN: Span = Span::secs(1);
 
@@ -19,12 +26,20 @@ struct Message {
     is_dead_letter: bool,
 }
 
+/// A message that is still in its queue. The fields are in the order by which it is searched for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct OpenMessage {
+    instance: Address,
+    enqueued: Instant,
+    /// Its index in `MessageLog::messages`.
+    index: usize,
+}
+
 /// The messages of all queues in a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MessageLog {
     messages: Vec<Message>,
-    /// The instance, arrival time and index of each unfinished message.
-    open: BTreeSet<(Address, Instant, usize)>,
+    open: BTreeSet<OpenMessage>,
 }
 
 /// The service level of one queue. A message's age runs from its arrival until it is acknowledged
@@ -36,7 +51,14 @@ pub(crate) struct QueueLevel {
     pub max_age: Option<Span>,
     pub dead_letters: u32,
     /// The p99 age before and since the first fault, if it rose markedly.
-    pub delay: Option<(Span, Span)>,
+    pub delay: Option<AgeRise>,
+}
+
+/// A rise in the p99 age of a queue's messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct AgeRise {
+    pub before_fault: Span,
+    pub since_fault: Span,
 }
 
 impl QueueLevel {
@@ -47,70 +69,110 @@ impl QueueLevel {
 
 impl MessageLog {
     pub fn observe(&mut self, instance: Address, event: CallEvent, stamp: Stamp) {
-        // The trace does not identify messages. An acknowledgement gives the time of arrival, and a
-        // dead letter is taken to be the oldest message.
-        let arrival = match event {
-            CallEvent::Enqueued { .. } => {
-                self.open.insert((instance, stamp.at, self.messages.len()));
-                let message = Message { instance, start: stamp, end: None, is_dead_letter: false };
-                return self.messages.push(message);
-            }
+        // The trace does not identify messages, so find the finished one by when it was enqueued.
+        // An acknowledgement gives that time through the message's age. A dead letter is taken to
+        // be the oldest message, which is the one nearest to time zero.
+        let enqueued = match event {
+            CallEvent::Enqueued { .. } => return self.enqueue(instance, stamp),
             CallEvent::Acknowledged { age, .. } => Instant(stamp.at.0.saturating_sub(age.0)),
             CallEvent::DeadLettered => Instant::ZERO,
             _ => return,
         };
-        let key = (instance, arrival, 0);
-        let near = [self.open.range(key..).next(), self.open.range(..key).next_back()];
-        let near = near.into_iter().flatten().filter(|it| it.0 == instance);
-        if let Some(&found) = near.min_by_key(|it| it.1.0.abs_diff(arrival.0)) {
-            self.open.remove(&found);
-            let message = &mut self.messages[found.2];
-            (message.end, message.is_dead_letter) = (Some(stamp), event == CallEvent::DeadLettered);
-        }
+        let Some(finished) = self.nearest_open(instance, enqueued) else { return };
+        self.open.remove(&finished);
+        let message = &mut self.messages[finished.index];
+        message.end = Some(stamp);
+        message.is_dead_letter = event == CallEvent::DeadLettered;
     }
 
+    fn enqueue(&mut self, instance: Address, stamp: Stamp) {
+        self.open.insert(OpenMessage { instance, enqueued: stamp.at, index: self.messages.len() });
+        self.messages.push(Message { instance, start: stamp, end: None, is_dead_letter: false });
+    }
+
+    /// Returns the open message of an instance that arrived nearest to the time `enqueued`.
+    fn nearest_open(&self, instance: Address, enqueued: Instant) -> Option<OpenMessage> {
+        let key = OpenMessage { instance, enqueued, index: 0 };
+        let next = self.open.range(key..).next();
+        let previous = self.open.range(..key).next_back();
+        [next, previous]
+            .into_iter()
+            .flatten()
+            .filter(|message| message.instance == instance)
+            .min_by_key(|message| message.enqueued.0.abs_diff(enqueued.0))
+            .copied()
+    }
+
+    /// Discards everything recorded from the trace record `next` onward.
     pub fn truncate(&mut self, next: EventId) {
         self.messages.retain(|message| message.start.id < next);
         self.open.clear();
         for (index, message) in self.messages.iter_mut().enumerate() {
             message.end.take_if(|end| end.id >= next);
             if message.end.is_none() {
-                self.open.insert((message.instance, message.start.at, index));
+                let instance = message.instance;
+                self.open.insert(OpenMessage { instance, enqueued: message.start.at, index });
             }
         }
     }
 
-    /// Measures the messages that arrived from `since` to `now`.
+    /// Measures each queue at the end of `period`, by the messages that arrived during it.
     pub fn levels(
         &self,
-        layout: &ServiceGraph,
-        (since, now): (Instant, Instant),
+        graph: &ServiceGraph,
+        period: &RangeInclusive<Instant>,
         first_fault: Option<Instant>,
     ) -> Vec<QueueLevel> {
-        let level = |service: usize| {
-            let (mut before, mut after, mut dead_letters) = (Vec::new(), Vec::new(), 0);
-            let own = self.messages.iter().filter(|it| {
-                (since..=now).contains(&it.start.at)
-                    && layout.index_of(it.instance) == Some(service)
-            });
-            for message in own {
-                let end = message.end.map(|end| end.at).filter(|at| *at <= now);
-                dead_letters += u32::from(end.is_some() && message.is_dead_letter);
-                let end = end.unwrap_or(now);
-                let ages =
-                    if first_fault.is_some_and(|at| at <= end) { &mut after } else { &mut before };
-                ages.push(end.since(message.start.at));
-            }
-            let p99 = percentile(&mut before, 99).zip(percentile(&mut after, 99));
-            QueueLevel {
-                name: layout.parts[service].name.clone(),
-                messages: (before.len() + after.len()) as u64,
-                max_age: before.iter().chain(&after).max().copied(),
-                dead_letters,
-                delay: p99.filter(|(from, to)| to.0 > from.0 * DELAY_FACTOR + DELAY_MIN.0),
-            }
-        };
-        let is_queue = |service: &usize| layout.parts[*service].spec.message_queue.is_some();
-        (0..layout.parts.len()).filter(is_queue).map(level).collect()
+        (0..graph.parts.len())
+            .filter(|&service| graph.parts[service].spec.message_queue.is_some())
+            .map(|queue| self.level(graph, queue, period, first_fault))
+            .collect()
     }
+
+    /// Measures the queue that is the service with the index `queue`.
+    fn level(
+        &self,
+        graph: &ServiceGraph,
+        queue: usize,
+        period: &RangeInclusive<Instant>,
+        first_fault: Option<Instant>,
+    ) -> QueueLevel {
+        let now = *period.end();
+        let messages = self.messages.iter().filter(|message| {
+            period.contains(&message.start.at) && graph.index_of(message.instance) == Some(queue)
+        });
+
+        let mut ages_before_fault = Vec::new();
+        let mut ages_since_fault = Vec::new();
+        let mut dead_letters = 0;
+        for message in messages {
+            let finished = message.end.map(|end| end.at).filter(|at| *at <= now);
+            if finished.is_some() && message.is_dead_letter {
+                dead_letters += 1;
+            }
+            let end = finished.unwrap_or(now);
+            let age = end.since(message.start.at);
+            if first_fault.is_some_and(|fault| fault <= end) {
+                ages_since_fault.push(age);
+            } else {
+                ages_before_fault.push(age);
+            }
+        }
+
+        QueueLevel {
+            name: graph.parts[queue].name.clone(),
+            messages: (ages_before_fault.len() + ages_since_fault.len()) as u64,
+            max_age: ages_before_fault.iter().chain(&ages_since_fault).max().copied(),
+            dead_letters,
+            delay: marked_rise(&mut ages_before_fault, &mut ages_since_fault),
+        }
+    }
+}
+
+/// Returns the p99 of the ages `before` and `since` a fault, if it rose markedly.
+fn marked_rise(before: &mut [Span], since: &mut [Span]) -> Option<AgeRise> {
+    let p99_before = percentile(before, 99)?;
+    let p99_since = percentile(since, 99)?;
+    let is_marked = p99_since.0 > p99_before.0 * DELAY_FACTOR + DELAY_MIN.0;
+    is_marked.then_some(AgeRise { before_fault: p99_before, since_fault: p99_since })
 }

@@ -1,4 +1,9 @@
 //! Collects the requests and fault periods of a run from its trace.
+//!
+//! Pass each trace record to [`Recorder::observe`], and then call [`Recorder::levels`] to measure
+//! the run as it was at any time so far. A *fault period* is a time in which at least one fault was
+//! active. A request's *traffic source* is the index of its client or, in a service graph, of its
+//! group of clients.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -12,7 +17,7 @@ use crate::lab::{Scenario, Trial};
 use crate::protocols::facts::RefusedWrite;
 use crate::protocols::mesh::Kind;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, FaultId, Instant, Op, Outcome, Record, Span,
+    Address, CallId, ClientReport, EventId, EventKind, FaultId, Instant, Op, Outcome, Record, Span,
 };
 
 /// The interval of simulated time at which [`Recorder::sampled`] recomputes the service levels.
@@ -27,11 +32,41 @@ pub(super) struct Stamp {
 
 #[derive(Clone, Copy, Debug)]
 struct RequestEntry {
+    /// The request's `CallId`, packed into a number.
     key: u64,
     source: usize,
     kind: Kind,
     start: Stamp,
-    end: Option<(Stamp, State)>,
+    end: Option<RequestEnd>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct RequestEnd {
+    stamp: Stamp,
+    state: State,
+}
+
+impl RequestEntry {
+    /// Returns the request as it was at the time `now`, given the fault periods up to then.
+    fn as_of(&self, now: Instant, faults: &[FaultPeriod]) -> Request {
+        let start = self.start.at;
+        let (end, state) = match self.end {
+            Some(RequestEnd { stamp, state }) if stamp.at <= now => (stamp.at, state),
+            _ => (now, State::Pending),
+        };
+
+        // Skip the periods that ended before the request began. Only the next one can be the first
+        // to overlap it.
+        let past_periods =
+            faults.partition_point(|period| period.end.is_some_and(|end| end <= start));
+        let phase = match faults.get(past_periods) {
+            Some(period) if period.overlaps(start, end) => Phase::During,
+            _ if past_periods == 0 => Phase::Before,
+            _ => Phase::After,
+        };
+        let latency = end.since(start);
+        Request { source: self.source, kind: self.kind, start, latency, state, phase, period: 0 }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -45,9 +80,9 @@ struct FaultEntry {
 /// trace level must be `TraceLevel::Milestones` or above.
 #[derive(Clone, Debug)]
 pub(crate) struct Recorder {
-    /// The services, or `None` for a register workload.
-    layout: Option<Arc<ServiceGraph>>,
-    /// Whether a refused write is the specified service, as when Paxos has chosen its value.
+    /// The services, or `None` if clients read and write a single cluster.
+    graph: Option<Arc<ServiceGraph>>,
+    /// Whether refusing a write is correct service, as when Paxos has chosen its value.
     may_decline: bool,
     groups: Vec<(RequestGroup, String)>,
     requests: Vec<RequestEntry>,
@@ -62,29 +97,27 @@ pub(crate) struct Recorder {
 impl Recorder {
     /// Creates a recorder, or returns `None` if the scenario is no service graph and has no SLO.
     pub(crate) fn new(scenario: &Scenario) -> Option<Recorder> {
-        let layout = scenario.service_graph().map(Arc::new);
-        if layout.is_none() && scenario.slo.is_empty() {
+        let graph = scenario.service_graph().map(Arc::new);
+        if graph.is_none() && scenario.slo.is_empty() {
             return None;
         }
-        let groups = RequestGroup::of(scenario);
-        let may_decline = scenario.protocol.facts().refused_write != RefusedWrite::Failure;
-        let (requests, open, faults, messages, cached_levels) = Default::default();
         Some(Recorder {
-            layout,
-            may_decline,
-            groups,
-            requests,
-            open,
-            faults,
-            messages,
-            cached_levels,
+            graph,
+            may_decline: scenario.protocol.facts().refused_write != RefusedWrite::Failure,
+            groups: RequestGroup::of(scenario),
+            requests: Vec::new(),
+            open: BTreeMap::new(),
+            faults: Vec::new(),
+            messages: MessageLog::default(),
+            cached_levels: Arc::default(),
         })
     }
 
     /// Runs a freshly created `trial` to the end of `scenario`, and returns its service levels, or
     /// `None` if the scenario is no service graph and has no SLO.
     pub(crate) fn measure(scenario: &Scenario, trial: &mut Trial) -> Option<ServiceLevels> {
-        let (mut recorder, end) = (Recorder::new(scenario), Instant(scenario.until.0));
+        let mut recorder = Recorder::new(scenario);
+        let end = Instant(scenario.until.0);
         trial.run(end, |record, _| {
             if let Some(recorder) = &mut recorder {
                 recorder.observe(record);
@@ -99,8 +132,8 @@ impl Recorder {
         match record.what {
             EventKind::Client(report) => self.observe_request(report, stamp),
             EventKind::Call(event) => {
-                if let Some(who) = record.who {
-                    self.messages.observe(who, event, stamp);
+                if let Some(instance) = record.who {
+                    self.messages.observe(instance, event, stamp);
                 }
             }
             // Start the fault period when the fault takes effect (`Pulled`), not when it is
@@ -123,44 +156,52 @@ impl Recorder {
         self.faults.iter_mut().rfind(|entry| entry.fault == fault && entry.end.is_none())
     }
 
-    /// Returns a request's source and kind, unless it is a monitor's probe.
-    fn classify(&self, client: Address, op: Op) -> Option<(usize, Kind)> {
-        match (&self.layout, client, op) {
-            (Some(layout), ..) => Some((layout.index_of(client)?, Kind::of(op))),
-            (None, Address::Client(_), Op::Read { .. }) => Some((client.index(), READS)),
-            (None, Address::Client(_), Op::Write { .. }) => Some((client.index(), WRITES)),
-            (None, ..) => None,
+    fn observe_request(&mut self, report: ClientReport, stamp: Stamp) {
+        match report {
+            ClientReport::Called { call, op } => self.begin_request(call, op, stamp),
+            ClientReport::Returned { call, outcome, .. } => {
+                self.end_request(call, RequestEnd { stamp, state: self.state_after(outcome) });
+            }
+            ClientReport::GaveUp { call, .. } => {
+                self.end_request(call, RequestEnd { stamp, state: State::Failed });
+            }
+            _ => {}
         }
     }
 
-    fn observe_request(&mut self, report: ClientReport, stamp: Stamp) {
-        let (call, state) = match report {
-            ClientReport::Called { call, op } => {
-                let Some((source, kind)) = self.classify(call.client, op) else { return };
-                let key = call.key();
-                self.open.insert(key, self.requests.len());
-                return self.requests.push(RequestEntry {
-                    key,
-                    source,
-                    kind,
-                    start: stamp,
-                    end: None,
-                });
-            }
-            ClientReport::Returned { call, outcome: Outcome::IN_PART, .. } => {
-                (call, State::Partial)
-            }
-            ClientReport::Returned { call, outcome, .. }
-                if outcome == Outcome::Busy || outcome == Outcome::Refused && !self.may_decline =>
-            {
-                (call, State::Failed)
-            }
-            ClientReport::Returned { call, .. } => (call, State::Complete),
-            ClientReport::GaveUp { call, .. } => (call, State::Failed),
-            _ => return,
-        };
+    fn begin_request(&mut self, call: CallId, op: Op, start: Stamp) {
+        let Some((source, kind)) = self.source_and_kind(call.client, op) else { return };
+        let key = call.key();
+        self.open.insert(key, self.requests.len());
+        self.requests.push(RequestEntry { key, source, kind, start, end: None });
+    }
+
+    fn end_request(&mut self, call: CallId, end: RequestEnd) {
         if let Some(index) = self.open.remove(&call.key()) {
-            self.requests[index].end = Some((stamp, state));
+            self.requests[index].end = Some(end);
+        }
+    }
+
+    /// Returns a request's traffic source and kind, unless it is a monitor's probe.
+    fn source_and_kind(&self, client: Address, op: Op) -> Option<(usize, Kind)> {
+        if let Some(graph) = &self.graph {
+            return Some((graph.index_of(client)?, Kind::of(op)));
+        }
+        let Address::Client(_) = client else { return None };
+        let kind = match op {
+            Op::Read { .. } => READS,
+            Op::Write { .. } => WRITES,
+        };
+        Some((client.index(), kind))
+    }
+
+    fn state_after(&self, outcome: Outcome) -> State {
+        match outcome {
+            // The service responded without the data of an optional dependency.
+            Outcome::IN_PART => State::Partial,
+            Outcome::Busy => State::Failed,
+            Outcome::Refused if !self.may_decline => State::Failed,
+            _ => State::Complete,
         }
     }
 
@@ -171,13 +212,16 @@ impl Recorder {
         self.messages.truncate(next);
         self.open.clear();
         for (index, request) in self.requests.iter_mut().enumerate() {
-            request.end.take_if(|(end, _)| end.id >= next);
+            request.end.take_if(|end| end.stamp.id >= next);
             if request.end.is_none() {
                 self.open.insert(request.key, index);
             }
         }
+
         self.faults.retain(|fault| fault.start.id < next);
-        self.faults.iter_mut().for_each(|fault| _ = fault.end.take_if(|end| end.id >= next));
+        for fault in &mut self.faults {
+            fault.end.take_if(|end| end.id >= next);
+        }
         self.cached_levels = Arc::default();
     }
 
@@ -190,27 +234,20 @@ impl Recorder {
     /// Like [`Recorder::levels`], but without the requests and messages of a warm-up.
     pub(crate) fn levels_since(&self, since: Instant, now: Instant) -> ServiceLevels {
         let faults = self.fault_periods(now);
-        let started = self.requests.iter().take_while(|entry| entry.start.at <= now);
-        let started = started.skip_while(|entry| entry.start.at < since);
-        let requests = started.map(|&RequestEntry { source, kind, start, end, .. }| {
-            let end = end.map(|(end, state)| (end.at, state)).filter(|(at, _)| *at <= now);
-            let (start, (end, state)) = (start.at, end.unwrap_or((now, State::Pending)));
-            let next = faults.partition_point(|it| it.end.is_some_and(|end| end <= start));
-            let phase = match faults.get(next) {
-                Some(period) if period.overlaps(start, end) => Phase::During,
-                _ if next == 0 => Phase::Before,
-                _ => Phase::After,
-            };
-            Request { source, kind, start, latency: end.since(start), state, phase, period: 0 }
-        });
-        let requests = requests.collect();
+        let requests = self
+            .requests
+            .iter()
+            .take_while(|entry| entry.start.at <= now)
+            .skip_while(|entry| entry.start.at < since)
+            .map(|entry| entry.as_of(now, &faults))
+            .collect();
         let first_fault = faults.first().map(|period| period.start);
-        let queues =
-            self.layout.iter().flat_map(|it| self.messages.levels(it, (since, now), first_fault));
-        ServiceLevels {
-            queues: queues.collect(),
-            ..ServiceLevels::new(&self.groups, requests, faults, now)
+
+        let mut levels = ServiceLevels::new(&self.groups, requests, faults, now);
+        if let Some(graph) = &self.graph {
+            levels.queues = self.messages.levels(graph, &(since..=now), first_fault);
         }
+        levels
     }
 
     /// Like [`Recorder::levels`], but as of the last whole second and cached, so that a screen can
@@ -226,10 +263,14 @@ impl Recorder {
     fn fault_periods(&self, now: Instant) -> Vec<FaultPeriod> {
         let mut periods: Vec<FaultPeriod> = Vec::new();
         for fault in self.faults.iter().take_while(|fault| fault.start.at <= now) {
-            let (start, end) = (fault.start.at, fault.end.map(|it| it.at).filter(|at| *at <= now));
-            match periods.last_mut().filter(|last| last.end.is_none_or(|end| start <= end)) {
-                Some(last) => last.end = last.end.zip(end).map(|(one, other)| one.max(other)),
-                None => periods.push(FaultPeriod { start, end }),
+            let start = fault.start.at;
+            let end = fault.end.map(|end| end.at).filter(|at| *at <= now);
+            match periods.last_mut() {
+                Some(last) if last.end.is_none_or(|last_end| start <= last_end) => {
+                    // The merged period has an end only if both have one.
+                    last.end = last.end.zip(end).map(|(one, other)| one.max(other));
+                }
+                _ => periods.push(FaultPeriod { start, end }),
             }
         }
         periods

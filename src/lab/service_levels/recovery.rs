@@ -1,13 +1,26 @@
 //! Decides whether and when each stream of requests recovered from the faults.
 //!
+//! A *stream* is the requests of one kind from one traffic source. A *fault period* is a time in
+//! which at least one fault was active. `degradation` finds the requests that a fault degraded.
+//!
 //! A stream has recovered when enough successes follow its last degraded request. Nothing else is
 //! evidence: not a request in flight, not the absence of requests, and not the start of another
 //! fault.
+//!
+//! In this example, `x` is a degraded request and `.` is a success:
+//!
+//! ```text
+//! fault period       [=========]
+//! requests      .....xx.xxx.xxxxx.xx..........
+//!                              |<->|  Recovery::AfterFault
+//! ```
+//!
+//! The *baseline* is the statistics of the requests before the first fault.
 
 use super::degradation::{Baseline, PROBATION};
 use super::{FaultPeriod, Phase, Request, State, Stats};
 use crate::protocols::mesh::Kind;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::{Instant, Span};
 
 /// Minimum number of successes that show a recovery.
@@ -56,18 +69,20 @@ pub(super) struct StreamRecovery {
 /// Marks long-unanswered requests as overdue, then computes the recovery time for each combination
 /// of traffic source and request type.
 pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<StreamRecovery> {
-    let is_before = |request: &&Request| request.phase == Phase::Before;
-    let background = Stats::of(requests.iter().filter(is_before));
+    let all_streams = Stats::of(requests.iter().filter(|request| request.phase == Phase::Before));
     let mut streams: SmallMap<(usize, Kind), Vec<&mut Request>> = SmallMap::new();
     for request in requests {
         streams.entry((request.source, request.kind)).or_default().push(request);
     }
+
     let mut results = Vec::new();
     for ((source, kind), mut requests) in streams {
-        let own = Stats::of(requests.iter().map(|request| &**request).filter(is_before));
-        let baseline = Baseline { own, background };
+        let before = requests.iter().filter(|request| request.phase == Phase::Before);
+        let baseline =
+            Baseline { stream: Stats::of(before.map(|request| &**request)), all_streams };
         baseline.mark_overdue(&mut requests);
         assign_periods(&mut requests, &baseline, faults);
+
         let requests: Vec<&Request> = requests.iter().map(|request| &**request).collect();
         let mut result = StreamRecovery {
             source,
@@ -84,20 +99,29 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
 
 /// Sets the fault period to which any harm to each request is due.
 fn assign_periods(requests: &mut [&mut Request], baseline: &Baseline, faults: &[FaultPeriod]) {
+    // The period of the previous request, if that request failed.
     let mut failing_in = None;
     for request in requests {
         let next = faults.partition_point(|period| period.start <= request.start);
         let latest = next.saturating_sub(1);
-        // If all was well when the next fault caught a request, it says nothing about the last one.
-        let is_caught = faults.get(next).is_some_and(|period| {
-            let waited = period.start.since(request.start);
-            waited <= request.latency && !baseline.is_outlier(waited) && failing_in != Some(latest)
-        });
-        request.period = if is_caught { next } else { latest };
-        failing_in = if request.is_failure() { Some(request.period) } else { None };
+        request.period = latest;
+
+        // A request that was proceeding normally when the next fault began belongs to that fault.
+        if let Some(next_period) = faults.get(next) {
+            let waited = next_period.start.since(request.start);
+            let was_in_flight = waited <= request.latency;
+            // It was not proceeding normally if it had already waited far too long, or if the
+            // request before it failed in the earlier period.
+            let was_healthy = !baseline.is_outlier(waited) && failing_in != Some(latest);
+            if was_in_flight && was_healthy {
+                request.period = next;
+            }
+        }
+        failing_in = request.is_failure().then_some(request.period);
     }
 }
 
+/// Returns whether a stream's last finished requests all failed.
 fn is_down(requests: &[&Request]) -> bool {
     let finished = requests.iter().rev().filter(|request| request.state != State::Pending);
     let last: Vec<_> = finished.take(PROBATION).collect();
@@ -113,46 +137,63 @@ struct Stream<'a> {
 impl Stream<'_> {
     /// Measures the recovery from each fault period, and keeps the worst in `result`.
     fn measure(&self, requests: &[&Request], result: &mut StreamRecovery) {
-        let mut by_period = vec![Vec::new(); self.faults.len()];
-        for request in requests.iter().filter(|request| request.phase != Phase::Before) {
-            by_period[request.period].push(*request);
-        }
-        let Some(final_period) = by_period.iter().rposition(|own| !own.is_empty()) else { return };
         // The requests since the last recovery. They span several periods if a fault begins too
         // soon.
-        let mut open: Vec<&Request> = Vec::new();
+        let mut unresolved: Vec<&Request> = Vec::new();
         // The end of the first of those periods that the degradation outlasted.
         let mut outlasted: Option<Instant> = None;
-        for (index, own) in by_period.into_iter().enumerate().take(final_period + 1) {
-            open.extend(own);
-            open.order_by_key(|request| request.start);
-            let is_final = index == final_period;
-            let degraded = self.baseline.find_degraded(&open);
-            let outage = if is_final { self.baseline.find_final_outage(&open) } else { None };
-            let mut recovery = self.without_degradation(&open);
-            if let Some(last) = degraded.last.max(outage) {
-                let at = open[last].start;
-                let period = open[last].period;
-                result.degraded_until[period] = result.degraded_until[period].max(Some(at));
+
+        let by_period = self.group_by_period(requests);
+        for (index, period_requests) in by_period.iter().enumerate() {
+            let is_final = index + 1 == by_period.len();
+            unresolved.extend(period_requests);
+            unresolved.sort_by_key(|request| request.start);
+
+            // Find the last degraded request. At the end of the run, a few failures are enough.
+            let degraded = self.baseline.find_degraded(&unresolved);
+            let outage = if is_final { self.baseline.find_final_outage(&unresolved) } else { None };
+            let recovery = if let Some(last) = degraded.last.max(outage) {
+                let Request { start, period, .. } = *unresolved[last];
+                result.degraded_until[period] = result.degraded_until[period].max(Some(start));
+
                 let streak = degraded.normal_streak_needed();
-                recovery = self.classify(&open, last, streak, is_final);
+                let recovery = self.classify(&unresolved, last, streak, is_final);
                 if recovery.is_outstanding() && !is_final {
-                    outlasted = outlasted.or(self.faults[period].end.filter(|end| *end <= at));
+                    // Judge these requests again, together with those of the next period.
+                    outlasted = outlasted.or(self.faults[period].end.filter(|end| *end <= start));
                     continue;
                 }
-                if let Some(end) = outlasted {
-                    recovery = recovery.max(Recovery::AfterFault(at.since(end)));
+                // If the degradation outlasted an earlier fault, count from the end of that fault.
+                match outlasted {
+                    Some(end) => recovery.max(Recovery::AfterFault(start.since(end))),
+                    None => recovery,
                 }
-            }
+            } else {
+                self.without_degradation(&unresolved)
+            };
+
             result.recovery = result.recovery.max(recovery);
-            open.clear();
+            unresolved.clear();
             outlasted = None;
         }
     }
 
+    /// Returns the requests of each fault period, up to the last period that has any.
+    fn group_by_period<'r>(&self, requests: &[&'r Request]) -> Vec<Vec<&'r Request>> {
+        let mut by_period = vec![Vec::new(); self.faults.len()];
+        for request in requests.iter().filter(|request| request.phase != Phase::Before) {
+            by_period[request.period].push(*request);
+        }
+        while by_period.last().is_some_and(Vec::is_empty) {
+            by_period.pop();
+        }
+        by_period
+    }
+
     /// Judges requests of which none stands out from the baseline.
     fn without_degradation(&self, requests: &[&Request]) -> Recovery {
-        if self.baseline.own.succeeded > 0 && requests.iter().any(|request| request.is_success()) {
+        let has_baseline = self.baseline.stream.succeeded > 0;
+        if has_baseline && requests.iter().any(|request| request.is_success()) {
             Recovery::Unaffected
         } else {
             Recovery::Unknown
@@ -161,6 +202,7 @@ impl Stream<'_> {
 
     /// Determines whether and when `requests` recovered. `last` is the index of the last degraded
     /// one, and `streak` the number of successes that rules out a lull in the degradation.
+    /// `is_final` says that no later fault period has requests.
     fn classify(
         &self,
         requests: &[&Request],
@@ -168,26 +210,31 @@ impl Stream<'_> {
         streak: usize,
         is_final: bool,
     ) -> Recovery {
-        let at = requests[last].start;
+        let degraded_until = requests[last].start;
         let period = self.faults[requests[last].period];
         let later = self.baseline.decided(requests).get(last + 1..).unwrap_or_default();
-        let successes = later.iter().filter(|request| request.is_success());
-        let has_ended_by = |time: Instant| period.end.is_some_and(|end| end <= time);
-        let after_fault = successes.clone().filter(|request| has_ended_by(request.start)).count();
-        let in_fault = successes.count() - after_fault;
-        if in_fault >= streak {
-            return Recovery::DuringFault(at.since(period.start));
+        let successes = || later.iter().filter(|request| request.is_success());
+        let successes_after_fault = successes()
+            .filter(|request| period.end.is_some_and(|end| end <= request.start))
+            .count();
+        let all_successes = successes().count();
+        let successes_during_fault = all_successes - successes_after_fault;
+
+        if successes_during_fault >= streak {
+            return Recovery::DuringFault(degraded_until.since(period.start));
         }
-        let Some(end) = period.end else { return Recovery::NotRecovered };
-        // A long streak is needed only if the degradation outlasted its fault, and no later period
-        // would show that it goes on.
-        let needed = if is_final && end <= at { streak } else { streak.min(PROBATION) };
-        if after_fault >= SUCCESSES_MIN && in_fault + after_fault >= needed {
-            Recovery::AfterFault(at.since(end))
-        } else if at < end {
-            Recovery::Unconfirmed
-        } else {
+        let Some(fault_end) = period.end else { return Recovery::NotRecovered };
+
+        // Require the whole streak only if the degradation outlasted its fault, and no later period
+        // would show that it goes on. Otherwise `PROBATION` successes are always enough.
+        let has_outlasted_fault = fault_end <= degraded_until;
+        let needed = if is_final && has_outlasted_fault { streak } else { streak.min(PROBATION) };
+        if successes_after_fault >= SUCCESSES_MIN && all_successes >= needed {
+            Recovery::AfterFault(degraded_until.since(fault_end))
+        } else if has_outlasted_fault {
             Recovery::NotRecovered
+        } else {
+            Recovery::Unconfirmed
         }
     }
 }

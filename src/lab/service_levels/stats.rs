@@ -24,18 +24,28 @@ pub(crate) struct Stats {
 
 impl Stats {
     pub(super) fn of<'a>(requests: impl Iterator<Item = &'a Request>) -> Stats {
-        let (mut stats, mut latencies) = (Stats::default(), Vec::new());
+        let mut stats = Stats::default();
+        let mut latencies = Vec::new();
         for request in requests {
-            stats.requests += u64::from(request.state != State::Pending);
-            stats.partial += u64::from(request.state == State::Partial);
-            stats.overdue += u64::from(request.state == State::Overdue);
-            stats.pending += u64::from(request.state == State::Pending);
+            match request.state {
+                State::Pending => {
+                    stats.pending += 1;
+                    continue;
+                }
+                State::Partial => stats.partial += 1,
+                State::Overdue => stats.overdue += 1,
+                State::Complete | State::Failed => {}
+            }
+            stats.requests += 1;
             if request.is_success() {
                 latencies.push(request.latency);
             }
         }
-        let [p50, p99] = [50, 99].map(|percent| percentile(&mut latencies, percent));
-        Stats { succeeded: latencies.len() as u64, p50, p99, ..stats }
+
+        stats.succeeded = latencies.len() as u64;
+        stats.p50 = percentile(&mut latencies, 50);
+        stats.p99 = percentile(&mut latencies, 99);
+        stats
     }
 
     pub(crate) const fn started(&self) -> u64 {
@@ -67,5 +77,6 @@ impl Stats {
 /// effect.
 pub(crate) fn percentile(values: &mut [Span], percent: usize) -> Option<Span> {
     let rank = (values.len() * percent).div_ceil(100).checked_sub(1)?;
-    Some(*values.select_nth_unstable(rank).1)
+    let (_, value, _) = values.select_nth_unstable(rank);
+    Some(*value)
 }

@@ -1,8 +1,17 @@
 //! Read-only access to a session's state at its current position.
+//!
+//! The *position* is the point in the run that the user is viewing. After a rewind, the branch's
+//! history continues beyond it, so most queries cut the history off there. Other terms:
+//!
+//! - The *trace* is the list of a run's events, each stored as a `Record`.
+//! - An *oracle* checks a property of the run, and raises a *finding* when it is violated.
+//! - A *service graph* is a scenario of services that call each other, instead of a cluster that
+//!   runs a protocol.
 
 use super::Session;
+use super::backlogs::Backlog;
 use super::command::{Fault, FaultStatus};
-use super::fault_log::FaultHistory;
+use super::fault_log::{FaultHistory, StateChange};
 use super::milestone::Milestone;
 use super::recorded_branch::StatusChange;
 use super::request_log::RequestLog;
@@ -115,6 +124,7 @@ impl Session {
         if id >= self.next_record() {
             return None;
         }
+        // After a rewind to records that were evicted, `regenerated` holds replayed copies.
         match self.regenerated.first() {
             Some(first) if id >= first.id => self.regenerated.get((id.0 - first.id.0) as usize),
             _ => self.current.history.trace.get(id),
@@ -147,6 +157,7 @@ impl Session {
         let trace = &self.current.history.trace;
         let mut evidence =
             Evidence::of(finding, |id| self.record(id).or_else(|| trace.evidence(id)));
+        // If the protocol decides a single value, list the values that reached a quorum.
         if self.facts().decides_once {
             let values = finding.evidence.iter().filter_map(|id| self.chosen_value(*id));
             evidence.chosen = Some(values.map(|value| self.names().value(value)).collect());
@@ -156,7 +167,8 @@ impl Session {
     }
 
     /// Returns the node that made both of two conflicting decisions, as one may after losing its
-    /// disk. The evidence cites only the first node to decide, so look for others in the trace.
+    /// disk. Returns `None` if another node decided the same log slot in between. The evidence
+    /// cites only the first node to decide, so the others have to be found in the trace.
     fn lone_decider(&self, evidence: &[&Record]) -> Option<Address> {
         let [first, second] = evidence else { return None };
         let slot = decided_slot(first)?;
@@ -175,6 +187,8 @@ impl Session {
     pub(super) fn chosen_value(&self, decision: EventId) -> Option<u64> {
         let decision = self.record(decision)?;
         let EventKind::Noted(ProtocolEvent::Decided { .. }) = decision.what else { return None };
+        // Follow the causes back: the decision was caused by the arrival of a message, and the
+        // arrival by its sending. The arrival has the vote count, and the sending has the value.
         let arrival = self.record(decision.because.first()?.id())?;
         let sending = arrival.because.first()?.id();
 
@@ -261,11 +275,12 @@ impl Session {
             if status == FaultStatus::Dormant && activations.contains_key(&id) {
                 status = FaultStatus::Active;
             }
-            // A sentence's fault begins when it acts, which is not known in advance.
+            // A fault that a script line injects begins when the line acts, which is not known in
+            // advance. Replace its planned time with the actual one.
             if self.is_scripted(fault.id)
-                && let Some((_, applied_at)) = self.fault_history(fault.id).applied
+                && let Some(applied) = self.fault_history(fault.id).applied
             {
-                fault.at = applied_at;
+                fault.at = applied.at;
             }
             faults.push((fault, status));
         }
@@ -273,8 +288,8 @@ impl Session {
     }
 
     /// Lists the periods up to the current position in which a node had a long queue.
-    pub(crate) fn backlogs(&self) -> impl Iterator<Item = (Instant, Instant)> {
-        self.current_snapshot().backlogs.periods.iter().map(|period| (period.start, period.end))
+    pub(crate) fn backlogs(&self) -> impl Iterator<Item = Backlog> {
+        self.current_snapshot().backlogs.periods.iter().copied()
     }
 
     /// Lists the stalls that no event announced, oldest first.
@@ -283,7 +298,7 @@ impl Session {
     }
 
     /// Lists the crashes, pauses and restarts up to the current position, oldest first.
-    pub(crate) fn process_changes(&self) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
+    pub(crate) fn process_changes(&self) -> impl Iterator<Item = StateChange> {
         self.current.history.faults.process_changes(self.next_record())
     }
 

@@ -3,6 +3,13 @@
 //! That other run is the fault's `Control`, a fork of the world from just before the injection. It
 //! costs nothing until the kernel reports that the fault has touched an event. It then catches up,
 //! and keeps in step with the run until their records differ.
+//!
+//! An event is *touched* if the fault acted on it. That need not change what any node does, so a
+//! touch alone does not activate a fault. `EventKind::Pulled` is the trace record that applies a
+//! fault, and an *input* is an injection, a heal or a change of a setting.
+//!
+//! For each step of the run, the caller invokes `before_input` if the step is an input, then
+//! `note_influences`, and then `observe` for each new record.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,13 +18,15 @@ use imbl::OrdMap;
 
 use crate::lab::simulation_driver::Driver;
 use crate::sim::kernel::director::Director;
+use crate::sim::names::Influence;
 use crate::sim::names::Register;
-use crate::sim::script::directive::Cue;
+use crate::sim::script::directive::ScriptLine;
 use crate::sim::{
     CausalParent, EventId, EventKind, FaultId, Input, Instant, Record, TraceLevel, TraceSink,
 };
 
-/// The most latent faults that have a control. Any older one is active once it touches an event.
+/// The most latent faults that have a control. An older fault loses its control, and counts as
+/// active as soon as it touches an event.
 const CONTROLS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default)]
@@ -42,17 +51,18 @@ struct Touch {
     cause: EventId,
 }
 
+/// The run as it would have been without `fault`.
 #[derive(Clone, Debug)]
 struct Control {
     fault: FaultId,
     driver: Arc<Driver>,
     /// The first record that the two runs need not share.
     forked: EventId,
-    /// How many of the run's inputs it has been given.
+    /// How many of the real run's inputs have been passed on to the control.
     inputs: usize,
     /// The latest event that the fault has touched. Until there is one, the control does not run.
     touched: Option<EventId>,
-    /// Its records that the run has yet to match.
+    /// Records that the control has produced, and the real run has yet to match.
     expected: VecDeque<Record>,
 }
 
@@ -70,11 +80,12 @@ const fn is_compared(record: &Record) -> bool {
 }
 
 impl Activations {
-    /// Prepares for an input that `run` is about to apply.
+    /// Forks a control if `run` is about to inject a fault.
     pub fn before_input(&mut self, run: &Driver, input: &Input) {
         let Input::Inject(fault, _) = input else { return };
-        // A script's lines wait for each other, so the run cannot do without one of them.
-        if Cue::of(input).is_some() {
+        // A script line gets no control. Lines wait for each other, so the script could not run
+        // with one of them left out.
+        if ScriptLine::from_input(input).is_some() {
             return;
         }
         if self.controls.len() == CONTROLS_MAX {
@@ -91,10 +102,10 @@ impl Activations {
                 .any(|control| control.fault == fault && control.touched.is_some())
     }
 
-    /// Takes the kernel's pairs of a touched event and the record that applied the fault.
-    pub fn note_influences(&mut self, influences: Vec<(EventId, EventId)>, now: Instant) {
-        for (event, cause) in influences {
-            self.influences.push(Touch { event, at: now, cause });
+    /// Takes the kernel's notes on the events that faults have touched.
+    pub fn note_influences(&mut self, influences: Vec<Influence>, now: Instant) {
+        for Influence { record, applied } in influences {
+            self.influences.push(Touch { event: record, at: now, cause: applied });
         }
     }
 
@@ -104,7 +115,8 @@ impl Activations {
             && !self.first.contains_key(&fault)
         {
             self.latent.insert(record.id, fault);
-            // A held message leaves no record until it arrives.
+            // If a script's fault holds back a message, activate the fault now. No record would
+            // show the difference until the message arrives.
             if Director::of(run.world()).is_some_and(|director| director.holds(fault)) {
                 self.activate(fault, record.id);
             }
@@ -115,6 +127,8 @@ impl Activations {
         }
 
         self.compare_with_controls(record, run);
+        // Remember the records of this instant, for a control that starts later in the same
+        // instant.
         self.recent.retain(|earlier| earlier.at == record.at);
         self.recent.push(record.clone());
     }
@@ -145,7 +159,7 @@ impl Activations {
             return;
         }
         for parent in &record.because {
-            // `LackOf` only names a candidate.
+            // Only a definite cause counts. `LackOf` names a possible one.
             if let CausalParent::Of(cause) = *parent {
                 self.note_touch(Touch { event: record.id, at: record.at, cause }, run);
             }
@@ -155,6 +169,7 @@ impl Activations {
     /// Notes a touch, if its cause is a latent fault. The first touch starts the fault's control.
     fn note_touch(&mut self, touch: Touch, run: &Driver) {
         let Some(fault) = self.latent.get(&touch.cause).copied() else { return };
+        // Without a control there is nothing to compare with, so the touch activates the fault.
         let Some(control) = self.controls.iter_mut().find(|control| control.fault == fault) else {
             self.activate(fault, touch.event);
             return;
@@ -188,6 +203,8 @@ impl Activations {
 impl Control {
     fn fork(run: &Driver, fault: FaultId) -> Control {
         let mut driver = run.clone();
+        // Drop the pending inputs, since `follow` passes them on as the real run applies them. Drop
+        // the `Register` too, which holds the display names of values.
         driver.plan([]);
         Register::remove(driver.world_mut());
         Control {
@@ -240,13 +257,15 @@ impl Control {
         }
     }
 
-    /// Compares the run's next record. If the runs differ, returns the event at which that began.
+    /// Compares the real run's next record with the control's. If the runs differ, returns the
+    /// event at which the difference began. Returns `None` while the fault has touched nothing.
     fn difference(&mut self, record: &Record, run: &Driver) -> Option<EventId> {
         let touched = self.touched?;
         if let Some(before) = record.at.0.checked_sub(1) {
             self.fill_expected(Instant(before), run);
         }
-        // Something is missing or late, and this record may have nothing to do with it.
+        // The control has an earlier record that the real run never produced. `record` may be
+        // unrelated to that, so date the difference from the latest touch.
         if self.expected.front().is_some_and(|missing| missing.at < record.at) {
             return Some(touched);
         }

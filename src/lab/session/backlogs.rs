@@ -30,6 +30,7 @@ impl Backlogs {
             return;
         }
 
+        // Extend the latest period if it ended at most `BURST_GAP` ago. Otherwise start a new one.
         match self.periods.back_mut() {
             Some(last) if record.at <= last.end + BURST_GAP => last.end = record.at,
             _ => self.periods.push_back(Backlog { start: record.at, end: record.at }),

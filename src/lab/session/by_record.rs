@@ -1,4 +1,5 @@
-//! Facts about some of a trace's records, which are kept for as long as the records are.
+//! A map from trace records to extra details, such as what a message carried. Only some records
+//! have an entry. The trace evicts its oldest records, and the map gradually drops their entries.
 
 use imbl::Vector;
 
@@ -23,7 +24,9 @@ impl<T: Copy> Default for ByRecord<T> {
 }
 
 impl<T: Copy> ByRecord<T> {
-    /// Adds facts about new records. For each one, forgets a fact about a record before `oldest`.
+    /// Adds facts about new records. `oldest` is the oldest record that the trace still has. Each
+    /// new entry displaces one entry from before `oldest`, if there is any, which bounds the memory
+    /// use.
     pub fn extend(&mut self, facts: Vec<(EventId, T)>, oldest: EventId) {
         for (record, fact) in facts {
             if self.entries.front().is_some_and(|entry| entry.record < oldest) {

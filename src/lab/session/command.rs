@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 #[doc(hidden)]
 pub use crate::compat::types::lab_session_command::*;
 use crate::faults::FaultSpec;
-use crate::lab::scenario::script::BY_HAND;
+use crate::lab::scenario::script::USER_FAULT_PREFIX;
 use crate::protocols::raft::NEXT_MEMBERS;
 use crate::sim::{FaultId, Instant, Span};
 
@@ -57,11 +57,12 @@ pub struct Fault {
 }
 
 impl Fault {
-    /// Returns whether a user injected it, in this run or in the one that this is a copy of.
+    /// Returns whether a user injected the fault. If a session has been converted to a scenario,
+    /// the user's faults are scheduled ones, and are recognised by the prefix of their ids.
     pub(crate) fn is_users(&self) -> bool {
         match &self.origin {
             Origin::Hand => true,
-            Origin::Scenario(id) => id.starts_with(BY_HAND),
+            Origin::Scenario(id) => id.starts_with(USER_FAULT_PREFIX),
         }
     }
 }

@@ -1,4 +1,9 @@
-//! Whether an equivocating node has told two peers different things. Its two copies need not.
+//! Detects when an equivocating node first tells two peers different things.
+//!
+//! The simulator makes a node equivocate by running two copies of it, each of which talks to some
+//! of its peers. The copies may happen to agree, so the fault alone proves no conflict. This module
+//! remembers which value each peer was sent on each `Question`. For example, proposing A to n2 and
+//! B to n3 for the same view and sequence number is a conflict.
 
 use imbl::{OrdMap, OrdSet};
 
@@ -9,22 +14,17 @@ use crate::sim::{
     Address, EventId, EventKind, FaultId, FaultPrimitive, MessageSummary, ProtocolEvent, Record,
 };
 
-/// The most claims that are remembered. Conflicting ones follow each other closely.
+/// The most questions whose claims are remembered. At this limit, all are forgotten. That loses
+/// little, because conflicting claims follow each other closely.
 const CLAIMS_MAX: usize = 1_024;
 
 /// Something about which a correct node sends the same value to all its peers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Matter {
+enum Question {
     /// One kind of message from one sender, in one instance of agreement.
-    Message {
-        sender: Address,
-        kind: &'static str,
-        instance: Vec<u64>,
-    },
-    Entry {
-        slot: u64,
-        epoch: u64,
-    },
+    Message { sender: Address, kind: &'static str, instance: Vec<u64> },
+    /// The log entry at one index, in one epoch (such as a Raft term).
+    Entry { slot: u64, epoch: u64 },
 }
 
 /// A peer, and the value that it has been sent.
@@ -37,7 +37,7 @@ struct Claim {
 /// A claim that a node has made while it equivocates because of `fault`.
 struct Statement {
     fault: FaultId,
-    matter: Matter,
+    question: Question,
     claim: Claim,
 }
 
@@ -47,7 +47,7 @@ pub(crate) struct Conflicts {
     pub first: OrdMap<FaultId, Record>,
     /// The equivocations, by the records that applied them.
     equivocations: OrdMap<EventId, FaultId>,
-    claims: OrdMap<Matter, OrdSet<Claim>>,
+    claims: OrdMap<Question, OrdSet<Claim>>,
 }
 
 /// Returns the instance of agreement that a vote or a proposal is about, and its value.
@@ -60,20 +60,22 @@ pub(crate) fn claim(facts: &Facts, message: &MessageSummary) -> Option<(Vec<u64>
 }
 
 impl Conflicts {
+    /// Reads the next trace record, and stores it in `first` if it is a fault's first conflict.
     pub fn observe(&mut self, record: &Record, facts: &Facts) {
+        // Remember the record that starts an equivocation. The node's messages cite it as a cause.
         if let EventKind::Pulled { fault, lever } = &record.what
             && let FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } = **lever
         {
             self.equivocations.insert(record.id, *fault);
         }
 
-        let Some(Statement { fault, matter, claim }) = self.statement(record, facts) else {
+        let Some(Statement { fault, question, claim }) = self.statement(record, facts) else {
             return;
         };
         if self.claims.len() == CLAIMS_MAX {
             self.claims.clear();
         }
-        let claims = self.claims.entry(matter).or_default();
+        let claims = self.claims.entry(question).or_default();
         if claims.iter().any(|earlier| earlier.peer != claim.peer && earlier.value != claim.value) {
             self.first.entry(fault).or_insert_with(|| record.clone());
         }
@@ -90,7 +92,7 @@ impl Conflicts {
                 let (instance, value) = claim(facts, message)?;
                 Some(Statement {
                     fault: *fault,
-                    matter: Matter::Message {
+                    question: Question::Message {
                         sender: record.who?,
                         kind: message.kind.name,
                         instance,
@@ -98,10 +100,11 @@ impl Conflicts {
                     claim: Claim { peer: *to, value },
                 })
             }
-            // The trace has no room for the entries of a message, but shows where they end up.
+            // The trace omits the log entries in a message, so use the record in which the receiver
+            // appends one. Attribute it to the newest equivocation.
             EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => Some(Statement {
                 fault: *newest_fault,
-                matter: Matter::Entry { slot: *slot, epoch: entry.epoch },
+                question: Question::Entry { slot: *slot, epoch: entry.epoch },
                 claim: Claim { peer: record.who?, value: entry.value },
             }),
             _ => None,

@@ -1,4 +1,5 @@
-//! Which nodes the others suspect, or have declared dead.
+//! Tracks which nodes are *doubted*: suspected of having failed, or declared dead
+//! (`ProtocolEvent::Buries`), by at least one peer.
 
 use imbl::OrdSet;
 
@@ -26,6 +27,7 @@ impl Doubts {
             EventKind::Noted(ProtocolEvent::Trusts(node)) => {
                 self.doubts.remove(&Doubt { node, peer });
             }
+            // A peer that crashes no longer doubts anyone.
             EventKind::Life(ProcessState::Down) => {
                 self.doubts =
                     self.doubts.iter().filter(|doubt| doubt.peer != peer).copied().collect();
@@ -35,6 +37,7 @@ impl Doubts {
     }
 
     pub fn is_doubted(&self, node: Address) -> bool {
+        // The doubts about one node are adjacent, so only the first candidate needs checking.
         let lowest_possible = Doubt { node, peer: Address::Node(0) };
         self.doubts.range(lowest_possible..).next().is_some_and(|doubt| doubt.node == node)
     }

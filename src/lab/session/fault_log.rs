@@ -1,4 +1,15 @@
 //! The history of each fault: when it acted, whom it reached, and who noticed it.
+//!
+//! A fault goes through these stages, each marked by a trace record:
+//!
+//! - *injected*: it is added to the run.
+//! - *applied*: one of its *primitives* (low-level effects, such as cutting a link) takes effect on
+//!   its *targets*. The record for this is `EventKind::Pulled`.
+//! - *activated*: the run first differs from the same run without the fault.
+//! - *healed*: it is removed.
+//!
+//! A fault is *noticed* when a monitor raises an alert, or a node shows a `Sign` such as a
+//! suspicion, and the fault can explain that.
 
 use imbl::{OrdMap, Vector};
 
@@ -28,17 +39,32 @@ pub(crate) struct Noticed {
     pub is_ambiguous: bool,
 }
 
+/// The trace record at which something happened, and its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct TracePoint {
+    pub record: EventId,
+    pub at: Instant,
+}
+
+/// The election of a node in place of the former leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Failover {
+    pub record: EventId,
+    pub at: Instant,
+    pub new_leader: Address,
+}
+
 /// The history of one fault. Each item has the id of the record at which it happened.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FaultHistory {
     pub injected: EventId,
     /// The nodes that the fault has reached. A rollout reaches them one by one.
     pub targets: Vec<(EventId, Address)>,
-    pub applied: Option<(EventId, Instant)>,
-    pub activated: Option<(EventId, Instant)>,
-    pub healed: Option<(EventId, Instant)>,
-    /// The first time since the injection that another node replaced the leader, and that node.
-    pub failover: Option<(EventId, Instant, Address)>,
+    pub applied: Option<TracePoint>,
+    pub activated: Option<TracePoint>,
+    pub healed: Option<TracePoint>,
+    /// The first time since the injection that another node replaced the leader.
+    pub failover: Option<Failover>,
     /// The leader before that failover.
     pub replaced: Option<Address>,
     pub notices: Vec<Noticed>,
@@ -49,9 +75,10 @@ impl FaultHistory {
         self.targets.iter().any(|(_, target)| *target == node)
     }
 
-    /// Returns whether a primitive cuts the links back into a group that the fault has partitioned.
-    /// If the other side is no larger, it would otherwise count as a target too.
-    fn is_way_back(&self, primitive: &FaultPrimitive) -> bool {
+    /// Returns whether a primitive cuts the links into the group that the fault has already cut
+    /// off. The targets of a link are its smaller side, so the senders would otherwise become
+    /// targets too, unless they outnumber the group.
+    fn is_reverse_link(&self, primitive: &FaultPrimitive) -> bool {
         let FaultPrimitive::Link { to: NodeSelector::Only(group), .. } = primitive else {
             return false;
         };
@@ -61,10 +88,11 @@ impl FaultHistory {
 
     /// Logs that one of the fault's primitives was applied in `record`, and the nodes it reached.
     fn observe_primitive(&mut self, record: &Record, primitive: &FaultPrimitive) {
-        self.applied.get_or_insert((record.id, record.at));
-        if self.is_way_back(primitive) {
+        self.applied.get_or_insert(TracePoint { record: record.id, at: record.at });
+        if self.is_reverse_link(primitive) {
             return;
         }
+        // `held` lists the addresses that the primitive targets.
         for node in primitive.held().unwrap_or_default() {
             if node.is_node() && !self.has_target(*node) {
                 self.targets.push((record.id, *node));
@@ -75,20 +103,22 @@ impl FaultHistory {
     /// Returns whether the fault can be what `observer` noticed at `now`, when it blamed `blamed`.
     fn explains(&self, observer: Address, blamed: Option<Address>, now: Instant) -> bool {
         let blames_target = blamed.is_some_and(|node| self.has_target(node));
+        // A healed fault explains only a report that names its target, and only for a short time.
         let is_current = match self.healed {
-            Some((_, healed_at)) => blames_target && now.since(healed_at) <= GRACE,
+            Some(healed) => blames_target && now.since(healed.at) <= GRACE,
             None => true,
         };
+        // Rule the fault out if it has targets and the report blames some other node.
         let is_relevant = blames_target || blamed.is_none() || self.targets.is_empty();
         is_current && is_relevant && self.activated.is_some() && !self.has_target(observer)
     }
 
     fn truncate(&mut self, next: EventId) {
         self.targets.retain(|(record, _)| *record < next);
-        self.applied.take_if(|(record, _)| *record >= next);
-        self.activated.take_if(|(record, _)| *record >= next);
-        self.healed.take_if(|(record, _)| *record >= next);
-        if self.failover.is_some_and(|(record, ..)| record >= next) {
+        self.applied.take_if(|point| point.record >= next);
+        self.activated.take_if(|point| point.record >= next);
+        self.healed.take_if(|point| point.record >= next);
+        if self.failover.is_some_and(|failover| failover.record >= next) {
             self.failover = None;
             self.replaced = None;
         }
@@ -115,11 +145,11 @@ struct LeaderChange {
 
 /// A crash, pause or restart of a node.
 #[derive(Clone, Copy, Debug)]
-struct StateChange {
+pub(crate) struct StateChange {
     record: EventId,
-    at: Instant,
-    node: Address,
-    state: ProcessState,
+    pub at: Instant,
+    pub node: Address,
+    pub state: ProcessState,
 }
 
 impl FaultLog {
@@ -161,7 +191,7 @@ impl FaultLog {
             }
             EventKind::Healed(fault) => {
                 if let Some(history) = self.faults.get_mut(fault) {
-                    history.healed.get_or_insert((record.id, record.at));
+                    history.healed.get_or_insert(TracePoint { record: record.id, at: record.at });
                 }
             }
             _ if !self.faults.is_empty() => self.observe_detection(record),
@@ -174,7 +204,7 @@ impl FaultLog {
         self.activated = activations.len();
         for (fault, history) in &mut self.faults {
             if activations.contains_key(fault) {
-                history.activated.get_or_insert((record.id, record.at));
+                history.activated.get_or_insert(TracePoint { record: record.id, at: record.at });
             }
         }
     }
@@ -185,7 +215,8 @@ impl FaultLog {
             && let Some(monitor) = record.who
         {
             self.notice(record, monitor, Some(node), None);
-        } else if let Some(Notice { by, of, sign }) = (self.facts.notices)(record) {
+        } else if let Some(Notice { observer: by, blamed: of, sign }) = (self.facts.notices)(record)
+        {
             self.notice(record, by, of, Some(sign));
         }
     }
@@ -226,6 +257,7 @@ impl FaultLog {
     /// Logs that `leader` began to lead at `record`.
     pub(crate) fn observe_leader(&mut self, record: &Record, leader: Address) {
         let former = self.leader_changes.last().map(|change| change.leader);
+        // A re-election is not a failover. Nor is a change of leader if the nodes take turns.
         if former == Some(leader) || self.facts.leadership == Leadership::Rotating {
             return;
         }
@@ -237,7 +269,8 @@ impl FaultLog {
         }
         for fault in self.faults.values_mut() {
             if fault.failover.is_none() {
-                fault.failover = Some((record.id, record.at, leader));
+                fault.failover =
+                    Some(Failover { record: record.id, at: record.at, new_leader: leader });
                 fault.replaced = former;
             }
         }
@@ -255,12 +288,8 @@ impl FaultLog {
     }
 
     /// Lists the crashes, pauses and restarts before the trace record `next`, oldest first.
-    pub(crate) fn process_changes(
-        &self,
-        next: EventId,
-    ) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
-        let so_far = self.state_changes.iter().take_while(move |change| change.record < next);
-        so_far.map(|change| (change.at, change.node, change.state))
+    pub(crate) fn process_changes(&self, next: EventId) -> impl Iterator<Item = StateChange> {
+        self.state_changes.iter().take_while(move |change| change.record < next).copied()
     }
 
     /// Returns the history of `fault` before the trace record `next`.

@@ -2,6 +2,9 @@
 //!
 //! The comparison can ignore the events at chosen nodes or clients. It then finds the first point
 //! at which any of the remaining nodes or clients could tell the two runs apart.
+//!
+//! The *primary* run is the one that the user controls, and the *comparison* run follows its clock.
+//! Arrays of two elements are in that order.
 
 use std::collections::BTreeSet;
 
@@ -98,6 +101,7 @@ impl ComparisonRun {
         let has_replay_arrived = replay.advance_to(self.session.clock(), moves_max);
         self.shared.compare_new_records([replay, &self.session]);
 
+        // Drop the replay once it has caught up with the primary run, or the runs have diverged.
         let have_both_arrived = has_arrived && has_replay_arrived;
         if have_both_arrived || self.shared.parting.is_some() {
             self.primary_replay = None;
@@ -105,17 +109,18 @@ impl ComparisonRun {
         have_both_arrived
     }
 
-    /// Finds the newest fault that has hit other nodes in this run than in `primary`, and lists
-    /// those nodes. A healed fault counts only if it is the latest fault of `primary`.
+    /// Finds the newest fault whose targets differ between this run and `primary`, as those of a
+    /// fault on "the leader" may. Returns the fault and its targets in this run. A healed fault
+    /// counts only if it is the latest fault of `primary`.
     pub(crate) fn retargeted(&self, primary: &Session) -> Option<(FaultId, Vec<Address>)> {
         if self.session.clock() != primary.clock() {
             return None;
         }
 
         let comparison_faults = self.session.faults();
-        for (age, (fault, status)) in primary.faults().into_iter().rev().enumerate() {
+        for (newer_faults, (fault, status)) in primary.faults().into_iter().rev().enumerate() {
             let is_shared = comparison_faults.iter().any(|(other, _)| other.id == fault.id);
-            let is_superseded = age > 0 && status == FaultStatus::Healed;
+            let is_superseded = newer_faults > 0 && status == FaultStatus::Healed;
             if !is_shared || is_superseded {
                 continue;
             }

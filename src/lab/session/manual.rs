@@ -1,4 +1,14 @@
-//! Sentences as commands, and stepping while the clock is stopped.
+//! The session's support for scripts and for manual mode, in which the user chooses each event.
+//!
+//! - A *sentence* is one command in the script language, such as `crash n1`. It comes from a line
+//!   of the scenario's script, or from the user.
+//! - The *director* is the part of the simulator that executes sentences. It can stop the clock, so
+//!   that timers fire only when a sentence says so.
+//! - An *input* is anything that is applied to the simulator from outside, such as a sentence or a
+//!   fault. The *journal* lists a branch's inputs, both applied and pending.
+//!
+//! `RunCommand` and `Scenario` have no field for sentences, so a sentence is stored as the name of
+//! a switch (an on/off setting), in the form `script:crash n1`.
 
 use std::collections::BTreeMap;
 
@@ -12,20 +22,22 @@ use crate::lab::scenario::validate::{RUN_MAX, require};
 use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::sim::kernel::director::{self, Clock, Director, Waiting};
-use crate::sim::script::directive::{self, Cue, NO_FAULT};
+use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
 use crate::sim::script::{Naming, Sentence};
 use crate::sim::{
     Address, FaultId, Instant, Span, TimedInput, TraceLevel, TraceSink, WorldSnapshot,
 };
 
 impl RunCommand {
+    /// Wraps a sentence in a command.
     pub(crate) fn say(sentence: &Sentence) -> RunCommand {
-        RunCommand::Set { switch: directive::wrap(sentence), on: true }
+        RunCommand::Set { switch: directive::encode(sentence), on: true }
     }
 
+    /// Returns the text of the sentence, if this command wraps one.
     pub(crate) fn sentence(&self) -> Option<&str> {
         let RunCommand::Set { switch, .. } = self else { return None };
-        directive::unwrap(switch)
+        directive::decode(switch)
     }
 }
 
@@ -53,6 +65,7 @@ impl Session {
         self.director().is_some_and(|director| director.clock != Clock::Running)
     }
 
+    /// Returns the names by which a sentence may refer to messages.
     pub(crate) fn naming(&self) -> Naming {
         director::naming(self.world())
     }
@@ -70,11 +83,13 @@ impl Session {
             }
         }
 
-        // A switch is always turned to the value that it did not have.
+        // Each command flips its switch, so an even number of them restores the original value.
+        // `is_altered` detects a built-in script that runs with other settings than its own.
         let are_switches_restored = toggle_counts.values().all(|count| count % 2 == 0);
         are_switches_restored && !moments::is_altered(&self.scenario)
     }
 
+    /// Returns whether the scenario has a script, or the user has entered a sentence.
     pub(crate) fn has_sentences(&self) -> bool {
         self.next_line() > 0
     }
@@ -86,28 +101,33 @@ impl Session {
         !is_service_graph && self.custom_protocol().is_none() && self.runs_by_itself()
     }
 
-    /// Returns whether the run has no sentences, or the last of them has started the clock.
+    /// Returns whether the run is an ordinary, unscripted one from here on. It is if it has no
+    /// sentences. Otherwise its last sentence must have restarted the clock, its latest fault must
+    /// not be one that only a sentence can express, and it must not belong to a lesson.
     pub(crate) fn runs_by_itself(&self) -> bool {
         if !self.has_sentences() {
             return true;
         }
-        // A walkthrough's steps and verdict cover only the fault classes, and not a fault that is
-        // only a sentence, such as a single lost message or an early timeout.
+        // The step-by-step explanation of a fault (its walkthrough) covers only the fault classes.
+        // It cannot explain a fault such as a single lost message or an early timeout.
         let latest_fault = self.faults.values().next_back();
-        let is_sentence_fault = latest_fault.is_some_and(|fault| fault.spec.sentence().is_some());
+        let is_sentence_fault =
+            latest_fault.is_some_and(|fault| fault.spec.script_step().is_some());
         self.has_resumed() && !is_sentence_fault && !self.is_directed() && !self.is_in_lesson()
     }
 
-    /// Returns whether the branch's last sentence is `Resume`, and has been applied.
+    /// Returns whether the branch's last sentence restarts the clock, and has been applied.
     fn has_resumed(&self) -> bool {
         for (index, timed) in self.journal().iter().enumerate().rev() {
-            if let Some(cue) = Cue::of(&timed.input) {
-                return cue.sentence == Sentence::Resume && index < self.past_inputs().len();
+            if let Some(script_line) = ScriptLine::from_input(&timed.input) {
+                return script_line.sentence == Sentence::StartClock
+                    && index < self.past_inputs().len();
             }
         }
         false
     }
 
+    /// Lists the messages that are held or in flight while the clock is stopped.
     pub(crate) fn waiting(&self) -> Vec<Waiting> {
         let Some(director) = self.director() else { return Vec::new() };
         director.waiting(self.world())
@@ -123,7 +143,8 @@ impl Session {
         self.journal().get(..self.current_snapshot().driver.applied()).unwrap_or_default()
     }
 
-    /// Returns whether nothing happens before the next input. Without one, whether nothing happens.
+    /// Returns whether no event comes before the next input. If no input is left, returns whether
+    /// the director, if any, has nothing more to process.
     pub(crate) fn is_next_step_an_input(&self) -> bool {
         let Some(input) = self.next_input() else {
             return self.director().is_none_or(Director::is_quiet);
@@ -150,11 +171,15 @@ impl Session {
         format!("{SEED_COMMENT}{}`.\n{}\n", self.seed, self.to_script().to_ron())
     }
 
+    /// Converts the run so far to a scenario that repeats the user's commands. Script lines that
+    /// would do nothing become comments.
     pub(crate) fn to_script(&self) -> Scenario {
         let mut run = self.clone();
         run.forget_undone();
 
         let mut scenario = as_written(&run);
+        // The scenario's place in the `faultlab matrix` table and its expected results describe the
+        // original run.
         scenario.cell = None;
         scenario.expect = Vec::new();
         if !run.commands.is_empty() {
@@ -164,7 +189,7 @@ impl Session {
         // Restart a clock that the user has stopped, and leave the run time to make progress.
         let now = Span(self.clock.0);
         if run.director().is_some_and(|director| director.is_manual) {
-            let resume = directive::wrap(Sentence::Resume);
+            let resume = directive::encode(Sentence::StartClock);
             scenario.switches.push(PlannedSwitch { at: Span(now.0 + 1), switch: resume, on: true });
         }
         scenario.until = scenario.until.max(now + scenario.bounds.progress_within).min(RUN_MAX);
@@ -185,20 +210,22 @@ impl Session {
         self.scenario.script().count() + user_sentences.count()
     }
 
-    /// Reads a sentence of the user's, and tries it in a fork to learn whether it does anything.
+    /// Parses a sentence that the user has typed, and tries it on a copy of the world. Fails if it
+    /// is invalid, or if it would do nothing (a *miss*).
     pub(crate) fn try_sentence(&self, text: &str) -> Result<Sentence, Problem> {
         let sentence = validate::read(&self.scenario, text, self.custom.is_some())?;
         let line = self.next_line();
 
         let is_start = matches!(sentence, Sentence::Start { .. });
         require(!is_start, &[], "the nodes have already started", "this line in a scenario file")?;
-        let has_room = line + 1 < LINES_MAX || sentence == Sentence::Resume;
+        // Reserve the last line for restarting the clock.
+        let has_room = line + 1 < LINES_MAX || sentence == Sentence::StartClock;
         require(has_room, &[], "the script is full", format!("at most {LINES_MAX} lines"))?;
 
-        let cue = Cue { line, fault: NO_FAULT, sentence };
+        let script_line = ScriptLine { line, fault: NO_FAULT, sentence };
         let mut fork = self.world().fork();
         let mut sink = TraceSink::new(TraceLevel::Nothing);
-        fork.apply(fork.now() + Span(1), &cue.to_input(Instant::ZERO), &mut sink);
+        fork.apply(fork.now() + Span(1), &script_line.to_input(Instant::ZERO), &mut sink);
 
         if let Some(director) = Director::of(&*fork)
             && let Some((missed_line, miss)) = director.misses.last()
@@ -206,7 +233,7 @@ impl Session {
         {
             return Err(validate::describe(miss));
         }
-        Ok(cue.sentence)
+        Ok(script_line.sentence)
     }
 
     /// Returns the sentence of a command, if it is one and is valid in this run.
@@ -216,18 +243,21 @@ impl Session {
 
     /// Translates a sentence for the simulator, and registers the fault that it injects, if any.
     pub(super) fn sentence_to_input(&mut self, sentence: Sentence, at: Instant) -> CommandInput {
+        // The user's sentence acts at a given time. Unlike a script line without a time, it does
+        // not wait for the messages in flight, so firing a timer can be a timing fault.
         let is_timed = true;
         let mut fault = None;
         if let Some(spec) = self.scenario.fault_of(&sentence, is_timed) {
             fault = Some(self.register_user_fault(spec, at));
         }
-        let cue = Cue { line: self.next_line(), fault: fault.unwrap_or(NO_FAULT), sentence };
-        CommandInput { input: cue.to_input(at), fault }
+        let script_line =
+            ScriptLine { line: self.next_line(), fault: fault.unwrap_or(NO_FAULT), sentence };
+        CommandInput { input: script_line.to_input(at), fault }
     }
 
     /// Returns whether a sentence injects this fault.
     pub(crate) fn is_scripted(&self, fault: FaultId) -> bool {
         let Some(director) = self.director() else { return false };
-        director.begun.iter().any(|(cue, _)| cue.fault == fault)
+        director.begun.iter().any(|(script_line, _)| script_line.fault == fault)
     }
 }

@@ -1,4 +1,14 @@
 //! Milestones: notable events in a run that the user can jump to.
+//!
+//! Milestones are the markers on the timeline. They have three sources:
+//!
+//! - `Milestone::of_record`: a trace record, such as an election, a crash or an injection.
+//! - `Milestone::of_gray_failures`: the start or end of a disagreement between clients and
+//!   monitors.
+//! - `Milestone::of_signal`: a *finding*, which is a violation reported by an *oracle* (a checker
+//!   of one property).
+//!
+//! `Display` gives the text of a marker, such as `entry 7 is committed` or `n2 suspects n1`.
 
 use std::fmt;
 
@@ -172,6 +182,7 @@ impl Milestone {
     /// slow although it counts as rejected.
     pub(crate) fn is_mislabelled(&self, session: &Session) -> bool {
         let MilestoneEvent::Found(property, _, subject) = self.what else { return false };
+        // A rejection that arrives late violates the latency SLO, but the UI counts it as rejected.
         if property == latency_slo::KIND.property {
             return matches!(
                 session.record(self.record).map(|record| &record.what),
@@ -248,6 +259,7 @@ impl Milestone {
         let health = truth.observed_health();
         let mut milestones: Vec<Milestone> = Vec::new();
         for change in health.changes() {
+            // A `Cell` combines the views of the clients and of one monitor on a node's health.
             if change.was != Cell::Gray && change.is != Cell::Gray {
                 continue;
             }
@@ -285,6 +297,7 @@ impl Milestone {
         reported: &mut MilestoneDedup,
     ) -> Option<Milestone> {
         let Signal::Raised(finding) = signal else { return None };
+        // Many peers may make the same mistake about one node. Mark only the first of them.
         if let Subject::Pair(_, node) = finding.subject
             && finding.grade == Severity::Deviation
         {

@@ -5,6 +5,16 @@
 //! include the oracles, so an oracle's state must be cheap to clone. Acting in the past starts a new
 //! timeline and keeps the old one.
 //!
+//! ```text
+//! start            position        frontier
+//!   |---------------->|--------------->|      main
+//!                     `------->               branch 1, after a command at the position
+//! ```
+//!
+//! The *frontier* is the furthest point simulated so far. A *step* (or *move*) processes one event
+//! or one *input*, such as the injection of a fault. Each step adds *records* to the run's trace,
+//! which the *oracles* check for violations. A *switch* is a setting that is either on or off.
+//!
 //! A scenario does not contain the code of a `CustomProtocol`, so a rerun must pass on
 //! `Session::custom_protocol`. `Session::new` and `Trial::new` would drop it.
 //!
@@ -52,6 +62,7 @@ use super::simulation_driver::{Driver, Position};
 #[doc(hidden)]
 pub use crate::compat::modules::lab_session::*;
 use crate::faults::FaultSpec;
+use crate::lab::scenario::script::ScheduledLine;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::names::Register;
 use crate::sim::{
@@ -154,10 +165,12 @@ impl Session {
         Session { is_in_lesson: self.is_in_lesson, ..run }
     }
 
-    /// Starts a run of a slightly different scenario, and repeats this run's commands before `until`.
+    /// Starts a run of a slightly different scenario, and repeats this run's commands up to
+    /// `until`.
     pub(crate) fn repeated_in(&self, scenario: Scenario, until: Instant) -> Session {
         let mut run = Session::start(scenario, self.custom.clone(), self.seed);
         for (at, command) in self.commands.iter().take_while(|(at, _)| *at <= until) {
+            // Stop one microsecond early, because `apply` schedules a command that much later.
             run.advance_to(Instant(at.0 - 1), u64::MAX);
             run.apply(command.clone());
         }
@@ -180,6 +193,7 @@ impl Session {
         let mut sink = TraceSink::new(TraceLevel::Everything);
         let (mut world, oracles) = world_and_oracles(&scenario, custom.as_ref(), seed, &mut sink);
         let facts = protocol_facts::of(&scenario, custom.as_ref());
+        // The register gives display names, such as `A` or `w7`, to the values in messages.
         Register::install(&mut *world, facts.contents);
         let driver = Driver::new(world, plan.clone());
 
@@ -249,7 +263,8 @@ impl Session {
         Cow::Owned(end)
     }
 
-    /// Lists the switches with their present states, and those that come with a later fault.
+    /// Lists the switches with their present states. Also lists those that exist only later in the
+    /// branch, because a fault adds them, with their final states.
     pub(crate) fn switches_of_branch(&self) -> Vec<(&'static str, bool)> {
         let mut switches = self.scene().switches;
         for (switch, on) in self.at_end().scene().switches {
@@ -271,6 +286,7 @@ impl Session {
     }
 
     /// Returns whether `digest`, as stored in a replay, matches the run up to the current position.
+    /// Replays saved by version 0.2.0 or earlier store `event_digest` instead of `digest`.
     pub(crate) fn has_digest(&self, digest: u64) -> bool {
         digest == self.digest() || digest == self.world().event_digest()
     }
@@ -324,6 +340,9 @@ impl Session {
         self.step_until(Instant(u64::MAX), &mut TraceSink::new(TraceLevel::Everything))
     }
 
+    /// Takes one step if it is due by `until`, and returns whether it did. In the past, this
+    /// replays a step, and leaves the past on reaching the frontier. At the frontier, it extends
+    /// the branch.
     fn step_until(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         let stepped = match &mut self.rewound_state {
             Some(past) => {
@@ -575,8 +594,8 @@ fn scenario_faults(scenario: &Scenario) -> BTreeMap<FaultId, Fault> {
         let spec = planned.fault.clone();
         faults.insert(id, Fault { id, spec, origin, at: Instant(planned.at.0) });
     }
-    for (at, cue, spec) in scenario.cues() {
-        let Some(spec) = spec else { continue };
+    for ScheduledLine { at, cue, fault } in scenario.cues() {
+        let Some(spec) = fault else { continue };
         let origin = Origin::Scenario(format!("line-{}", cue.line + 1));
         faults.insert(cue.fault, Fault { id: cue.fault, spec, origin, at });
     }
@@ -586,6 +605,7 @@ fn scenario_faults(scenario: &Scenario) -> BTreeMap<FaultId, Fault> {
 /// Looks up a switch (a runtime feature toggle) by name, and returns that name as a `&'static str`,
 /// or an empty string if the run has no such switch.
 fn intern_switch_name(session: &Session, name: &str) -> &'static str {
+    // A run with unlimited capacity accepts this switch even if its scene does not list it.
     if name == CAPACITY_LIMIT && session.scenario.has_unlimited_capacity() {
         return CAPACITY_LIMIT;
     }

@@ -3,6 +3,9 @@
 //! The oracles compare what clients and monitors observe, so a crashed, paused or partitioned node
 //! can appear gray until its monitor notices. The screen knows the node's actual state and shows
 //! that instead. Verdicts are not affected.
+//!
+//! In a *gray failure*, clients see errors at a node that its monitor reports as healthy. A *false
+//! alarm* is the reverse. An *oracle* is a checker that reports either as a *finding*.
 
 use crate::faults::{Change, Effect, FaultSpec};
 use crate::lab::{FaultStatus, MilestoneEvent, Session};
@@ -74,6 +77,9 @@ fn is_target(session: &Session, fault: FaultId, node: Address) -> bool {
     session.targets_of(fault).is_some_and(|targets| targets.contains(&node))
 }
 
+/// Returns a node's outage at `instant`. A crash or pause takes precedence over a partition. A node
+/// is recovering if one of those ended within `RECOVERY_PERIOD`, and no other fault on the node
+/// could explain its errors.
 fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
     let is_recent = |end: Instant| instant.since(end) <= RECOVERY_PERIOD;
     let mut is_recovering = match last_state_change(session, node, instant) {
@@ -91,6 +97,8 @@ fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outag
             continue;
         }
         match healed_at(session, fault.id) {
+            // The fault was already healed at `instant`. In the other two arms, it was still in
+            // force.
             Some(end) if end <= instant => {
                 is_recovering |= is_partition(&fault.spec) && is_recent(end);
             }
@@ -104,6 +112,7 @@ fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outag
 /// Returns the last crash, pause, restart or resumption of a node up to an instant.
 fn last_state_change(session: &Session, node: Address, instant: Instant) -> Option<StateChange> {
     let member = session.panel().truth().member(node)?;
+    // `changed` is the record of the node's latest state change, or the default if it has had none.
     if member.changed == EventId::default() {
         return None;
     }
@@ -112,6 +121,7 @@ fn last_state_change(session: &Session, node: Address, instant: Instant) -> Opti
         return Some(StateChange { state: member.life, at: changed_at });
     }
 
+    // The latest change came after `instant`, so search the timeline for an earlier one.
     let mut earlier = session.milestones().rev().skip_while(|milestone| milestone.at > instant);
     earlier.find_map(|milestone| match milestone.what {
         MilestoneEvent::Life(address, state) if address == node => {

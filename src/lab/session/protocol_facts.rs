@@ -1,4 +1,8 @@
-//! The facts and the quorum of the protocol that a session runs, and the faults that it refuses.
+//! Answers questions about the protocol that a session runs: its quorum, the faults that cannot be
+//! injected into it, and its `Facts` (a static description, such as whether it has a leader).
+//!
+//! A *custom protocol* comes from another crate, and runs instead of the one that the scenario
+//! names.
 
 use super::Session;
 use crate::faults::FaultSpec;
@@ -12,8 +16,9 @@ pub(super) fn of(scenario: &Scenario, custom: Option<&CustomProtocol>) -> &'stat
 }
 
 impl Session {
-    /// Returns the longest that a message usually takes, which is the unit of slow motion.
-    pub(crate) fn hop(&self) -> Span {
+    /// Returns the longest time that a message usually takes, limited to between 100 µs and 60 s.
+    /// Slow motion is paced by this time.
+    pub(crate) fn usual_message_delay(&self) -> Span {
         self.scenario.network.longest_latency().clamp(Span(100), Span::secs(60))
     }
 

@@ -2,6 +2,15 @@
 //!
 //! The linearizability oracle stops at the first violation of each key, so its findings say neither
 //! how many reads were affected nor whether that has stopped.
+//!
+//! A read is stale if another write began after its value was visible, and was itself visible
+//! before the read began. A write is *visible* once it has been acknowledged or read.
+//!
+//! ```text
+//! write A  |----|
+//! write B          |----|
+//! read                     |----|  stale if it returns A
+//! ```
 
 use imbl::OrdMap;
 
@@ -71,6 +80,7 @@ impl ReadChecker {
     fn observe_response(&mut self, op: Op, outcome: Outcome, now: Instant) {
         match (op, outcome) {
             (Op::Write { key, value }, Outcome::Refused) => {
+                // A refused write must not take effect, so any read of its value is wrong.
                 self.writes.remove(&(key, value));
             }
             (Op::Write { key, value }, Outcome::Written)
@@ -80,6 +90,7 @@ impl ReadChecker {
     }
 
     fn make_visible(&mut self, key: u64, value: u64, now: Instant) {
+        // Only the first time counts.
         let Some(&Write { began, visible_at: None }) = self.writes.get(&(key, value)) else {
             return;
         };
@@ -112,6 +123,7 @@ impl ReadChecker {
         let visible_at = match value {
             // It is unknown which delete the read saw, so it cannot be judged.
             None if self.writes.contains_key(&(key, DELETED)) => return None,
+            // The read found no value. That initial state has been visible since the start.
             None => Instant::ZERO,
             Some(value) => match self.writes.get(&(key, value)) {
                 Some(write) => write.visible_at?,

@@ -1,5 +1,18 @@
 //! One branch of a run: its inputs, records, findings and snapshots, up to the furthest position
 //! simulated so far (the frontier).
+//!
+//! A `Timeline` has two parts. Its `History` is an append-only log of what has happened. Its
+//! `Snapshot`s are copies of the simulation's state, from which any earlier position can be reached
+//! by replaying. Recent snapshots are dense, and older ones are thinned out:
+//!
+//! ```text
+//! start                                             frontier
+//!   S-----------S-----------S-----------S--S--S--S--S->
+//! ```
+//!
+//! *Records* are the events in the run's trace, and *inputs* are injections, heals and changes of
+//! settings. *Oracles* check the records, and emit a *signal* when they raise or clear a finding.
+//! `moves` counts simulation steps.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,6 +64,8 @@ const SNAPSHOTS_MIN: usize = 8;
 /// Maximum total number of scheduled events (such as in-flight messages and timers) across all
 /// snapshots. It bounds their memory use under heavy load.
 const PENDING_MAX: usize = 50_000;
+/// No snapshot is taken of a world with more scheduled events than this, so at least four fit.
+const SNAPSHOT_PENDING_MAX: usize = PENDING_MAX / 4;
 
 /// The simulated world and its oracles at one position in a run.
 #[derive(Clone, Debug)]
@@ -66,7 +81,7 @@ pub(crate) struct Snapshot {
     pub silent_stalls: SilentStalls,
     /// Samples the state and traffic of a service graph. `None` for any other kind of scenario.
     pub meter: Option<Meter>,
-    /// `None` if the protocol allows stale reads.
+    /// `None` if the protocol guarantees nothing about reads.
     reads: Option<ReadChecker>,
 }
 
@@ -77,6 +92,7 @@ pub(crate) struct Timeline {
     /// The position at which this branch forked from its parent, or `None` for the main branch.
     pub forked_at: Option<Position>,
     pub history: History,
+    /// The snapshots, by their number of steps. The one at step 0 is never dropped.
     pub snapshots: BTreeMap<u64, Arc<Snapshot>>,
     /// The state at the furthest position simulated so far.
     pub frontier: Arc<Snapshot>,
@@ -92,17 +108,18 @@ pub(crate) struct Timeline {
 #[derive(Clone, Debug)]
 pub(crate) struct History {
     pub trace: TraceBuffer,
-    /// What the messages in `trace` carried, by the record of their sending.
+    /// The name of the main value in each message, by the record of its sending.
     pub carried: ByRecord<Name>,
+    /// A summary of the other values in each message, by the same record.
     pub cargo: ByRecord<Cargo>,
-    /// What their receivers did, by the record of their arrival.
+    /// What the receiver did with each message, by the record of its arrival.
     pub reactions: ByRecord<Reaction>,
     pub signals: Vector<Signal>,
     pub milestones: Vector<Milestone>,
     pub requests: RequestLog,
     pub faults: FaultLog,
     /// Records requests for computing success rates and latencies. `None` unless the scenario is a
-    /// service graph.
+    /// service graph or has an SLO.
     pub service_levels: Option<Recorder>,
     pub status_changes: Vector<StatusChange>,
     pub fault_targets: BTreeMap<FaultId, FirstTargets>,
@@ -184,6 +201,7 @@ impl Snapshot {
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.keep == TraceLevel::Everything);
         let stepped = self.step_driver(until, sink);
+        // `History` already has the notes and signals of a replayed step, so discard them.
         self.take_notes();
         for record in sink.records.drain(..) {
             self.observe(&record, &mut Vec::new());
@@ -205,6 +223,8 @@ impl Snapshot {
         self.driver.step_with(until, sink, |run, input| self.activations.before_input(run, input))
     }
 
+    /// Takes the details of the latest step that do not fit in the trace. Passes the list of events
+    /// that faults have touched to `activations`, and returns the rest.
     fn take_notes(&mut self) -> Notes {
         let mut notes = Register::take_notes(self.driver.world_mut());
         let now = self.position().at;
@@ -256,7 +276,7 @@ impl Timeline {
 
         let moves = frontier.position().moves;
         let is_snapshot_due = stepped && moves.is_multiple_of(self.recent_interval);
-        if is_snapshot_due && frontier.size() <= PENDING_MAX / 4 {
+        if is_snapshot_due && frontier.size() <= SNAPSHOT_PENDING_MAX {
             self.snapshots.insert(moves, Arc::new(frontier.clone()));
             self.thin_older_snapshots(moves);
             self.limit_snapshot_memory();
@@ -406,6 +426,7 @@ impl History {
                 let status = FaultStatus::Healed;
                 self.status_changes.push_back(StatusChange { record: record.id, fault, status });
             }
+            // One of the fault's low-level effects was applied. `held` lists its targets.
             EventKind::Pulled { fault, lever: ref primitive } => {
                 if !self.fault_targets.contains_key(&fault)
                     && let Some(nodes) = primitive.held()
@@ -473,7 +494,7 @@ mod tests {
         let mut session = crate::lab::Session::new(scenario, 1);
         session.advance_to(Instant(4_000_000), u64::MAX);
         let Timeline { snapshots, frontier, .. } = &session.current;
-        assert!(frontier.size() > PENDING_MAX / 4, "{}", frontier.size());
+        assert!(frontier.size() > SNAPSHOT_PENDING_MAX, "{}", frontier.size());
         assert!(snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() <= PENDING_MAX);
         assert!(session.seek(crate::lab::Seek::Time(Instant(3_000_000))));
     }

@@ -2,6 +2,13 @@
 //!
 //! The oracles also record requests, but keep only the newest, because their state is copied into
 //! every snapshot. This log is stored once per branch of the run, so it can keep all of them.
+//!
+//! The log covers the whole branch, even after a rewind. Queries therefore take `next`, the id of
+//! the first trace record after the point being viewed, and ignore everything from there on.
+//!
+//! Queries run on every frame, so three summaries save them from scanning a long run: running
+//! totals, the peak latency of each block of `BLOCK` requests, and *bursts* (periods of wrong,
+//! failed or slow requests).
 
 use std::cmp::Ordering;
 use std::ops::Range;
@@ -19,8 +26,9 @@ use crate::workloads::WorkloadSpec;
 
 /// Requests that suffer in the same way belong to one burst if they are at most this far apart.
 pub(crate) const BURST_GAP: Span = Span::millis(500);
-/// The number of requests from which a period's latencies are read in blocks of `BLOCK`.
+/// The most requests whose latencies are listed one by one. A longer period is listed by block.
 const SCANNED_MAX: usize = 4_096;
+/// Number of consecutive requests that share one peak latency.
 const BLOCK: usize = 32;
 
 /// How a request ended.
@@ -109,7 +117,8 @@ impl Contract {
     }
 }
 
-/// Numbers of finished requests. The first seven fields count each request once.
+/// Numbers of finished requests. Each request is in exactly one of the fields from `ok` to
+/// `abandoned`. The remaining fields count some of the same requests again, by operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
     pub ok: u32,
@@ -207,7 +216,7 @@ impl FinishedRequest {
     }
 }
 
-/// A way in which a request can suffer.
+/// A way in which a request can go wrong: an incorrect value, no result, or a late result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Suffering {
     Wrong,
@@ -218,6 +227,7 @@ pub(crate) enum Suffering {
 impl Suffering {
     const ALL: [Suffering; 3] = [Suffering::Wrong, Suffering::Failed, Suffering::Slow];
 
+    /// Returns the function that reads the number of such requests from `Counts`.
     fn counter(self) -> fn(Counts) -> u32 {
         match self {
             Suffering::Wrong => Counts::wrong,
@@ -230,6 +240,7 @@ impl Suffering {
 /// A period in which requests suffered in the same way.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Burst {
+    /// The record in which the burst's first request finished.
     first: EventId,
     pub start: Instant,
     pub end: Instant,
@@ -345,7 +356,8 @@ impl RequestLog {
                 .collect();
         }
 
-        // The last request of a block holds its peak. The newest block may be incomplete.
+        // The last request of a block holds its peak. Start with the first block that lies wholly
+        // in the period, and end with the newest request, whose block may be incomplete.
         let first_block_end = start.next_multiple_of(BLOCK) + BLOCK - 1;
         let block_ends = (first_block_end..end).step_by(BLOCK).chain([end - 1]);
         block_ends
@@ -356,6 +368,7 @@ impl RequestLog {
 
     /// Logs `record` if it is the start or the timeout of a client's attempt.
     pub(crate) fn observe_attempt(&mut self, record: &Record) {
+        // `Patience` is the timer of one attempt. Its name does not depend on the serial number.
         const TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
         let Some(Address::Client(_)) = record.who else { return };
         let event = match record.what {

@@ -1,13 +1,18 @@
-//! Keeps a fault on the same failure domain, or the same instance, in a run with other settings.
+//! Keeps faults on the same targets when a run is repeated with other settings.
 //!
-//! A fault on "the leader" finds the other run's own leader, because the role is what is tested.
-//! The leader's zone is different: which zone fails decides how many nodes are left.
+//! A *failure domain* is a group of nodes that fail together, such as a zone, and a *correlated*
+//! fault hits a whole domain. A fault on "the leader" should find the other run's own leader,
+//! because the role is what is tested. But a fault on "the leader's zone" must hit the same zone in
+//! both runs, because the zone decides how many nodes are left.
+//!
+//! There are two steps. `for_rerun` replaces a target such as "the leader's zone" with "the zone of
+//! n1". After a setting has changed, `keep` corrects the targets whose meaning has shifted.
 
 use super::scenario_variant::as_written;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::scenario::PlannedFault;
 use crate::lab::scenario::build_simulation::locations_and_versions;
-use crate::lab::scenario::script::BY_HAND;
+use crate::lab::scenario::script::USER_FAULT_PREFIX;
 use crate::lab::{Names, Scenario, Session};
 use crate::sim::{Address, Domain, FaultId, Span};
 
@@ -41,11 +46,13 @@ fn pin_to_hit_domain(session: &Session, planned: &mut PlannedFault, id: FaultId)
 
     let has_trigger = planned.fault.inner() != &planned.fault;
     if !has_trigger
-        && let Some((_, applied_at)) = session.fault_history(id).applied
-        && applied_at.0 > planned.at.0
+        && let Some(applied) = session.fault_history(id).applied
+        && applied.at.0 > planned.at.0
     {
-        // The fault waited for a leader. Inputs come before the events of their instant.
-        planned.at = Span(applied_at.0 + 1);
+        // The fault acted late because it waited for a leader. Now that it names a node, it would
+        // not wait, so schedule it for the time at which it acted. Add a microsecond, because a
+        // fault is injected before the events of its instant.
+        planned.at = Span(applied.at.0 + 1);
     }
     planned.fault = planned.fault.clone().aimed(|_| Some(Target::Node(first)));
 }
@@ -68,12 +75,14 @@ fn first_of_domain(
     if hit.iter().all(|node| domain_of(node) == hit_domain) {
         nodes.find(|node| domain_of(node) == hit_domain)
     } else {
-        // The targets of a partition are its smaller side, which may be all the other domains.
+        // The hit nodes span several domains. The targets of a partition are its smaller side,
+        // which here is everything outside the domain, so pick a node that was not hit.
         nodes.find(|node| !hit.contains(node))
     }
 }
 
-/// Aims the faults that a change has left alone at what they meant `before` it.
+/// Adjusts the faults in `changed` so that they hit the same targets as in `before`. Skips any
+/// fault that the change itself has edited.
 pub(super) fn keep(before: &Scenario, changed: &mut Scenario) {
     for (index, planned) in before.faults.iter().enumerate() {
         if changed.faults.get(index) != Some(planned) {
@@ -81,14 +90,15 @@ pub(super) fn keep(before: &Scenario, changed: &mut Scenario) {
         }
         let mut fault = planned.fault.clone();
         keep_domain(before, changed, &mut fault);
-        if planned.id.starts_with(BY_HAND) {
+        if planned.id.starts_with(USER_FAULT_PREFIX) {
             fault = fault.aimed(|target| first_instance(before, changed, target));
         }
         changed.faults[index].fault = fault;
     }
 }
 
-/// Names the domain of a fault's node, if that node has moved and the domain is still there.
+/// If a fault targets "the zone of n1", and n1 has moved to another zone, makes it name the former
+/// zone instead, provided that it still exists. The same goes for other kinds of domain.
 fn keep_domain(before: &Scenario, changed: &Scenario, fault: &mut FaultSpec) {
     match fault {
         FaultSpec::After { fault, .. } => keep_domain(before, changed, fault),

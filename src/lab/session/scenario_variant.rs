@@ -1,5 +1,22 @@
 //! Variants of a scenario that differ by one change, and the conversion of an interactive session
 //! to a scenario.
+//!
+//! A `Change` answers a question such as "would this run have failed with 7 nodes?". `as_written`
+//! turns the user's session into a scenario, `Change::all` lists the changes to try, and
+//! `Change::start` runs one.
+//!
+//! A change has several descriptions. For `Change::Nodes(7)` in a five-node cluster:
+//!
+//! | Method | Result | Use |
+//! |---|---|---|
+//! | `name`, `Display` | `7 nodes` | the change, on screen |
+//! | `lack` | `only 5 nodes` | the weakness that it removes, on screen |
+//! | `id` | `7 nodes` | the change, in JSON |
+//! | `weakness_id` | `5 nodes, which are too few for this` | the weakness, in JSON |
+//! | `settings` | `nodes=7` | the argument of `--set` |
+//!
+//! A *switch* is an on/off setting. A script's lines (*sentences*) are stored among a scenario's
+//! switches.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -7,7 +24,7 @@ use std::fmt;
 use super::command::{Fault, Origin};
 use super::same_targets;
 use crate::faults::{FaultSpec, Target};
-use crate::lab::scenario::script::{BY_HAND, Line, port};
+use crate::lab::scenario::script::{Line, USER_FAULT_PREFIX, port};
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
@@ -18,7 +35,7 @@ use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload
 use crate::mechanisms::{Mechanism, setting_title};
 use crate::protocols::common::fault_bounds::bound;
 use crate::protocols::{PROTOCOLS, ProtocolSpec};
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::script::{Sentence, directive};
 use crate::sim::{Domain, FaultId, Input, Span};
@@ -93,6 +110,8 @@ impl Change {
         seed: u64,
     ) -> Option<Session> {
         if let Change::Algorithm(_) = self {
+            // `apply` refuses to change the protocol of a scenario with a script. So remove the
+            // script and the switches, change the protocol, and then add back what still applies.
             let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
             let changed = self.apply(&without_switches)?;
             let mut changed = port::adapt(scenario, changed, seed)?;
@@ -264,8 +283,8 @@ fn more_tolerant_sizes(scenario: &Scenario) -> BTreeSet<u16> {
     [for_crashes, for_byzantine].into_iter().flatten().collect()
 }
 
-/// Gives a scenario with another protocol the switches that are not the former protocol's own, such
-/// as those of the clients and the capacity limit of an overload.
+/// After a change of protocol, copies the switches that are independent of the protocol from
+/// `former` to `changed`, such as those of the clients and the nodes' capacity limit.
 fn carry_switches(former: &Scenario, changed: &mut Scenario) {
     if former.switches.is_empty() {
         return;
@@ -274,7 +293,7 @@ fn carry_switches(former: &Scenario, changed: &mut Scenario) {
     let (limits, others): (Vec<_>, Vec<_>) =
         former.switches.iter().cloned().partition(|planned| planned.switch == CAPACITY_LIMIT);
 
-    // The overload protections exist only with the limit, so it has to come first.
+    // Copy the capacity limit first. The switches of the overload protections exist only with it.
     if changed.has_unlimited_capacity() {
         changed.switches.extend(limits);
     }
@@ -288,8 +307,8 @@ fn carry_switches(former: &Scenario, changed: &mut Scenario) {
     }
 }
 
-/// Replaces a title that a change may have made false, such as "Five Raft nodes". A textbook moment
-/// keeps its title, by which it is recognised.
+/// Replaces a title that a change may have made false, such as "Five Raft nodes". A scripted
+/// scenario keeps its title, by which a built-in one is recognised.
 pub(crate) fn retitled(scenario: Scenario) -> Scenario {
     if scenario.is_scripted() {
         return scenario;
@@ -468,7 +487,8 @@ pub fn as_written(session: &Session) -> Scenario {
     write_faults(session, &mut scenario);
     write_switches(session, &mut scenario);
 
-    // The lab plays on after the scenario's end, but nothing may be scheduled after that.
+    // The user may have acted after the scenario's end. A scenario cannot schedule anything that
+    // late, so extend it to a second past the end of the run.
     if session.commands().last().is_some_and(|(at, _)| at.0 >= scenario.until.0) {
         let run_end = session.frontier().at.max(session.clock());
         scenario.until = (Span(run_end.0) + Span::secs(1)).min(RUN_MAX);
@@ -491,7 +511,8 @@ fn write_faults(session: &Session, scenario: &mut Scenario) {
         if session.is_scripted(fault.id) {
             continue;
         }
-        // A script heals with a line, which keeps its place among the others.
+        // In a run with a script, `write_switches` turns the heal into a line instead, so that it
+        // keeps its order among the other lines.
         let healed_at = if has_script { None } else { time_of_heal(session, fault.id) };
 
         if let Origin::Scenario(id) = &fault.origin
@@ -530,7 +551,7 @@ fn plan_user_fault(
         Target::Node(node) => Some(Target::Named(vec![names.name(*node)?.to_owned()])),
         _ => None,
     });
-    PlannedFault { id: format!("{BY_HAND}{}", fault.id), at, until, fault: spec }
+    PlannedFault { id: format!("{USER_FAULT_PREFIX}{}", fault.id), at, until, fault: spec }
 }
 
 /// Adds the user's switch changes and sentences to `scenario`. In a run with a script, each heal
@@ -541,7 +562,7 @@ fn write_switches(session: &Session, scenario: &mut Scenario) {
         let at = Span(at.0);
         match command {
             RunCommand::Heal(fault) if has_script => {
-                let switch = directive::wrap(Sentence::Heal(*fault));
+                let switch = directive::encode(Sentence::Heal(*fault));
                 scenario.switches.push(PlannedSwitch { at, switch, on: true });
             }
             RunCommand::Set { switch, on } => {
@@ -550,5 +571,6 @@ fn write_switches(session: &Session, scenario: &mut Scenario) {
             _ => {}
         }
     }
-    scenario.switches.order_by_key(|planned| Line::of(planned).map(|line| line.at));
+    // Put the plain switches first, in their present order, and then the script's lines by time.
+    scenario.switches.sort_by_key(|planned| Line::of(planned).map(|line| line.at));
 }

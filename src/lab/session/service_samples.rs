@@ -2,6 +2,13 @@
 //!
 //! Samples are derived only from the trace, so an interactive session and a non-interactive rerun
 //! give the same ones.
+//!
+//! A *service graph* is a scenario of services that call each other. Each service has one or more
+//! *instances*, except that an external *client* is a service that only generates requests.
+//!
+//! `Meter::observe` reads each trace record, and updates the state of the instances and the traffic
+//! counters. Once a second has passed, it stores both as a `Sample` and resets the traffic
+//! counters.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -71,6 +78,7 @@ pub enum State {
     Starting,
 }
 
+/// Every state, in the order of declaration.
 const STATES: [State; 17] = [
     State::Running,
     State::Connected,
@@ -100,8 +108,10 @@ pub struct Sample {
     pub faults: BTreeSet<FaultId>,
 }
 
+/// One service's part of a sample. The request counts are 0 unless the service is a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Service {
+    /// Number of instances in each state, indexed by `State`.
     instances: [u16; STATES.len()],
     /// Number of requests that this client started in the sampling period.
     pub started: u32,
@@ -154,6 +164,8 @@ impl Service {
         numbers
     }
 
+    /// Reads a service from a stored sample: one count per state, six traffic counts, four totals,
+    /// and then three counts per dependency. Returns `None` if the list is too short.
     pub fn from_numbers(numbers: &[u32]) -> Option<Service> {
         let (instances, numbers) = numbers.split_first_chunk()?;
         let (traffic, numbers) = numbers.split_first_chunk()?;
@@ -201,6 +213,7 @@ struct InstanceState {
     is_starting: bool,
     has_published: bool,
     totals: Totals,
+    /// The names of the conditions that the instance has reported, such as `COLD_CACHE`.
     impairments: BTreeSet<&'static str>,
     /// The instances to which this instance has stopped sending requests, because it considers them
     /// unhealthy.
@@ -235,6 +248,7 @@ impl InstanceState {
         match *event {
             ProtocolEvent::Impaired { by } => _ = self.impairments.insert(by),
             ProtocolEvent::Mended { by } => _ = self.impairments.remove(by),
+            // The instance's queue is full, or all connections of one of its pools are taken.
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
                 self.is_overloaded = true;
             }
@@ -267,6 +281,7 @@ impl InstanceState {
         }
     }
 
+    /// Updates the totals of a message queue.
     fn count_message(&mut self, event: CallEvent) {
         match event {
             CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. } => {
@@ -361,8 +376,11 @@ impl Meter {
         Instant(self.samples.len() as u64 * PERIOD.0)
     }
 
+    /// Counts a client's report in the current sample. A request counts as succeeded or failed only
+    /// once, by the result of its first attempt.
     fn count_client_report(&mut self, client: Address, report: &ClientReport) {
         let services = &self.layout.parts;
+        // Find the service that this client stands for. `copies` lists a service's addresses.
         let index = services.iter().position(|service| service.copies().next() == Some(client));
         let Some(index) = index else { return };
         let counts = &mut self.current.services[index];
@@ -383,6 +401,7 @@ impl Meter {
                 let was_retried = self.retried.remove(&(client, call.serial));
                 counts.failed += u32::from(!was_retried);
             }
+            // One attempt has finished.
             ClientReport::Saw(attempt) => {
                 let Some(callee) = dependency_index(&self.layout, index, attempt.node) else {
                     return;
@@ -391,6 +410,7 @@ impl Meter {
                 counts.dependencies[callee].answered += u32::from(attempt.answered);
                 counts.within_slo += u32::from(attempt.answered && attempt.took <= self.slo);
             }
+            // The client's health check took an instance out of rotation, or put it back.
             ClientReport::Judged { node, healthy, .. } => {
                 let Some(member) = self.members.get_mut(&client) else { return };
                 if healthy {

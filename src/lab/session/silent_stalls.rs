@@ -1,4 +1,8 @@
-//! The history of the stalls that no event announces, because they arise as time passes.
+//! The history of *silent stalls*: waits that have become too long only because time has passed.
+//!
+//! The oracles (the run's property checkers) raise findings in response to trace records, and no
+//! record marks such a stall. So this module polls the oracles, and merges consecutive sightings of
+//! a stall into one period.
 
 use imbl::Vector;
 
@@ -28,11 +32,12 @@ impl SilentStalls {
         self.last_poll + INTERVAL
     }
 
-    /// Asks oracles that have seen the records before `now`, if that is due.
+    /// Polls the oracles if a poll is due. They must have seen all records before `now`.
     pub(crate) fn observe(&mut self, oracles: &OracleSet, now: Instant) {
         if now < self.due() {
             return;
         }
+        // Round down to a multiple of `INTERVAL`.
         let poll = Instant(now.0 - now.0 % INTERVAL.0);
         let previous_poll = std::mem::replace(&mut self.last_poll, poll);
 
@@ -40,6 +45,7 @@ impl SilentStalls {
             let latest =
                 self.periods.iter_mut().rfind(|stall| stall.finding.property == finding.property);
             match latest {
+                // The previous poll saw this stall too, so it is still going on.
                 Some(stall) if stall.last == previous_poll => stall.last = poll,
                 _ => self.periods.push_back(SilentStall { finding, first: poll, last: poll }),
             }

@@ -3,11 +3,15 @@
 //! The statistics cover only the last few seconds, but every trace record of the run must be
 //! processed. To tell whether a response was late, its request must have been seen, and that may be
 //! much older.
+//!
+//! An *edge* is a pair of a calling and a called service, and a *source* is a group of external
+//! clients. Each has a `History`, which counts attempts in 100 ms buckets. `CallMeter::observe`
+//! fills the buckets, and `edge` and `source` add up the recent ones.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::protocols::mesh::message::RESPONSE;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::trace::CallLeg;
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, Instant, ProcessState,
@@ -17,10 +21,11 @@ use crate::sim::{
 const BUCKET: Span = Span::millis(100);
 /// The period over which calls are counted.
 pub(crate) const WINDOW: Span = Span::secs(2);
-/// Replaces `WINDOW` when traffic is low, so that statistics do not flicker. Traffic is low if this
-/// period has at most `RARE_MAX` calls.
+/// Replaces `WINDOW` if no attempt finished in it and traffic is low, so that statistics do not
+/// flicker.
 const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);
-const RARE_MAX: u32 = 30;
+/// Traffic is low if `LOW_TRAFFIC_WINDOW` has at most this many calls.
+const LOW_TRAFFIC_CALLS_MAX: u32 = 30;
 /// Error rate, in percent, at or above which a service or an edge counts as failing.
 pub(crate) const FAILING_PERCENT: f64 = 10.0;
 /// Calls to a service count as stalled if one of them has been waiting this long, and no call has
@@ -65,7 +70,7 @@ impl Counts {
     pub(crate) fn reasons(&self) -> Vec<(CallFailure, u32)> {
         let failed = self.failed.iter().filter(|(_, count)| **count > 0);
         let mut reasons: Vec<_> = failed.map(|(reason, count)| (*reason, *count)).collect();
-        reasons.order_by_key(|(_, count)| std::cmp::Reverse(*count));
+        reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         reasons
     }
 }
@@ -166,7 +171,8 @@ impl History {
         let has_finished_attempts = stats.counts.failed_percent().is_some();
         if !has_finished_attempts {
             let longer = self.sum(now, LOW_TRAFFIC_WINDOW);
-            let is_low_traffic = longer.counts.sent.max(longer.counts.failures()) <= RARE_MAX;
+            let is_low_traffic =
+                longer.counts.sent.max(longer.counts.failures()) <= LOW_TRAFFIC_CALLS_MAX;
             if is_low_traffic {
                 stats = longer;
             }
@@ -184,6 +190,8 @@ impl History {
             }
         }
 
+        // The period runs from the start of the oldest counted bucket until now. It is shorter than
+        // `window`, because the current bucket is incomplete and the run may have only just begun.
         let buckets_so_far = now.0 / BUCKET.0 + 1;
         let first_bucket = buckets_so_far.saturating_sub(window.0 / BUCKET.0);
         let period = now.since(Instant(first_bucket * BUCKET.0));
@@ -240,6 +248,8 @@ impl CallMeter {
         let service_index = index_of(address)?;
         let edge_to = |callee: Address| Some((service_index, index_of(callee)?));
 
+        // `call_leg` recognises the sending of a request and the delivery of a response, and gives
+        // the other instance and the attempt's number.
         match (&record.what, record.what.call_leg()) {
             (_, Some(CallLeg::Request(callee, number))) => {
                 let history = self.edges.entry(edge_to(callee)?).or_default();
@@ -251,6 +261,8 @@ impl CallMeter {
                 history.replied(AttemptId { caller: address, callee, number }, is_success, now);
             }
             (EventKind::Call(CallEvent::Failed { service, instance, why }), _) => {
+                // A failure may name no instance. The service's own address identifies the edge
+                // too.
                 let callee = instance.unwrap_or(*service);
                 let history = self.edges.entry(edge_to(callee)?).or_default();
                 history.failed(*why, now);
@@ -259,6 +271,7 @@ impl CallMeter {
                 }
             }
             (EventKind::Call(event), _) => self.update_backlog(address, *event),
+            // An external client reports each of its attempts. Count an answered one on its edge.
             (EventKind::Client(ClientReport::Saw(attempt)), _) if attempt.answered => {
                 let history = self.edges.get_mut(&edge_to(attempt.node)?)?;
                 history.succeeded(now);
@@ -267,6 +280,7 @@ impl CallMeter {
             (EventKind::Noted(ProtocolEvent::Instance(event)), _) => {
                 self.update_instance(address, *event);
             }
+            // A crashed instance awaits no responses, and its phase goes back to the default.
             (EventKind::Life(ProcessState::Down), _) => {
                 self.forget_attempts(address);
                 self.instances.entry(address).or_default().phase = Phase::Running;

@@ -1,4 +1,5 @@
-//! Describes what clients and monitors report.
+//! Describes the trace events of clients and health monitors: requests, retries, responses and
+//! the results of health checks.
 
 use super::durations::span;
 use crate::mechanisms::title;
@@ -7,26 +8,26 @@ use crate::sim::{Address, CallId, ClientReport, Op, Outcome};
 
 /// Describes a client's or monitor's report in the terse style of an event list. The text omits a
 /// monitor's name, so the calling code must prepend it.
-pub(super) fn describe_terse(note: &ClientReport) -> String {
-    match note {
+pub(super) fn describe_terse(report: &ClientReport) -> String {
+    match report {
         ClientReport::Called { call, op } => format!("{} {op}", call.client),
         ClientReport::Retried { call, to } => {
             format!("{} retries at {to}, attempt {}", call.client, call.attempt)
         }
         ClientReport::Returned { call, op, outcome } => format!("{} {op}: {outcome}", call.client),
-        ClientReport::Spared { call, by } => {
-            format!("the {by} rejects a request from {}", call.client)
+        ClientReport::Spared { call, by: mechanism } => {
+            format!("the {mechanism} rejects a request from {}", call.client)
         }
         ClientReport::Circuit { call, node, state } => describe_circuit(*call, *node, *state),
         ClientReport::GaveUp { call, op } => format!("{} {op}: timed out", call.client),
-        ClientReport::Saw(saw) if saw.answered => {
-            format!("response from {} in {}", saw.node, span(saw.took))
+        ClientReport::Saw(observation) if observation.answered => {
+            format!("response from {} in {}", observation.node, span(observation.took))
         }
-        ClientReport::Saw(saw) => {
-            format!("no response from {} within {}", saw.node, span(saw.took))
+        ClientReport::Saw(observation) => {
+            format!("no response from {} within {}", observation.node, span(observation.took))
         }
-        ClientReport::Avoided { call, node, by } => {
-            format!("{} avoids {node} because of the {by}", call.client)
+        ClientReport::Avoided { call, node, by: mechanism } => {
+            format!("{} avoids {node} because of the {mechanism}", call.client)
         }
         ClientReport::Watches { probe, within } => {
             format!(
@@ -44,8 +45,8 @@ pub(super) fn describe_terse(note: &ClientReport) -> String {
 }
 
 fn describe_circuit(call: CallId, node: Option<Address>, state: Circuit) -> String {
-    let guarded = node.map_or_else(String::new, |node| format!(" for {node}"));
-    format!("{}: circuit breaker{guarded} {}", call.client, state.word())
+    let for_node = node.map_or_else(String::new, |node| format!(" for {node}"));
+    format!("{}: circuit breaker{for_node} {}", call.client, state.word())
 }
 
 /// Describes an operation: `write of k2`.
@@ -57,8 +58,8 @@ fn describe_op(op: Op) -> String {
 }
 
 /// Describes a client's or monitor's report in a full sentence.
-pub(super) fn describe_in_prose(note: &ClientReport) -> String {
-    match note {
+pub(super) fn describe_in_prose(report: &ClientReport) -> String {
+    match report {
         ClientReport::Called { call, op } => {
             format!("{} requests a {}", call.client, describe_op(*op))
         }
@@ -71,8 +72,8 @@ pub(super) fn describe_in_prose(note: &ClientReport) -> String {
             };
             format!("{}'s {} {result}", call.client, describe_op(*op))
         }
-        ClientReport::Spared { call, by } => {
-            format!("the {} blocked an attempt at request {call}", title(by))
+        ClientReport::Spared { call, by: mechanism } => {
+            format!("the {} blocked an attempt at request {call}", title(mechanism))
         }
         ClientReport::Circuit { call, state, .. } => {
             format!("the circuit breaker of {} is {}", call.client, state.word())
@@ -80,9 +81,9 @@ pub(super) fn describe_in_prose(note: &ClientReport) -> String {
         ClientReport::GaveUp { call, op } => {
             format!("{}'s {} timed out", call.client, describe_op(*op))
         }
-        ClientReport::Saw(saw) => {
-            let word = if saw.answered { "a response" } else { "no response" };
-            format!("a client got {word} from {}", saw.node)
+        ClientReport::Saw(observation) => {
+            let response = if observation.answered { "a response" } else { "no response" };
+            format!("a client got {response} from {}", observation.node)
         }
         ClientReport::Avoided { call, node, .. } => {
             format!("request {call} was routed away from {node}")
@@ -91,10 +92,8 @@ pub(super) fn describe_in_prose(note: &ClientReport) -> String {
             format!("a monitor started its health checks ({probe})")
         }
         ClientReport::Judged { node, healthy, .. } => {
-            format!(
-                "a monitor reported {node} as {}",
-                if *healthy { "healthy" } else { "unhealthy" }
-            )
+            let health = if *healthy { "healthy" } else { "unhealthy" };
+            format!("a monitor reported {node} as {health}")
         }
     }
 }

@@ -1,4 +1,11 @@
-//! The sentence for each decision of a protocol. Stepping and explanations both use it.
+//! Puts a protocol's decisions into words, for stepping through a run and for explanations.
+//!
+//! A *decision* is a trace event in which a node reports a choice and its reason, such as "n2
+//! refuses to vote for n3, whose term is out of date". An *epoch* is the protocol's term, ballot or
+//! view. Lieutenants, orders, "attack" and "retreat" are from the Byzantine generals problem.
+//!
+//! A trace record has room to name only three `Peers`. `named` lists those, and `has_more` is set
+//! if there were others.
 
 use std::cmp::Ordering;
 
@@ -6,124 +13,10 @@ use super::values::ValueNames;
 use crate::english;
 use crate::sim::{Address, Awaited, DecisionKind, OrderTally, Peers, Refusal, Terminology};
 
-fn list(peers: Peers) -> String {
-    let named = peers.named().map(|it| it.to_string());
-    let all: Vec<String> = named.chain(peers.has_more.then(|| "others".to_owned())).collect();
-    english::list(&all, "and")
-}
-
-fn timeout(who: Address, awaited: Awaited, peers: Peers) -> String {
-    let (from, is_own) = (list(peers), peers.named().eq([who]));
-    let whose = |noun: &str| {
-        if is_own { format!("its own {noun}") } else { format!("the {noun} of {from}") }
-    };
-    let without = |noun: &str| match peers.named().count() {
-        0 => String::new(),
-        1 => format!(" without the {noun} of {from}"),
-        _ => format!(" without the {noun}s of {from}"),
-    };
-    match awaited {
-        Awaited::Leader => {
-            format!(
-                "{who} hears nothing from the leader {from} for an election timeout, so it seeks election"
-            )
-        }
-        Awaited::Votes => format!(
-            "the election of {who} times out{}, so it raises its term again",
-            without("vote")
-        ),
-        Awaited::PreVotes => format!("the election of {who} times out{}", without("vote")),
-        Awaited::Promises => format!("the ballot of {who} times out{}", without("promise")),
-        Awaited::Acceptances => format!("the ballot of {who} times out{}", without("acceptance")),
-        Awaited::TransactionVotes if peers.named().count() == 1 => {
-            format!("the vote of {from} is overdue, so {who} aborts the transaction")
-        }
-        Awaited::TransactionVotes => {
-            format!("the votes of {from} are overdue, so {who} aborts the transaction")
-        }
-        Awaited::PreCommitAcks => format!("{who} stops waiting, and commits{}", without("ack")),
-        Awaited::Replies => {
-            format!("{who} gets no reply from {from} in time, and has too few replies to respond")
-        }
-        Awaited::Execution => {
-            format!("a request waits too long at {who}, so it asks to replace the primary {from}")
-        }
-        Awaited::NewView => {
-            format!("{who} does not see the view of {from} start in time, so it tries the next")
-        }
-        Awaited::View => {
-            format!("{who} gives up on {}, in which it sees no decision in time", whose("view"))
-        }
-        Awaited::Proposal if is_own => {
-            format!("{who} has no usable proposal of its own in time, so it votes nil")
-        }
-        Awaited::Proposal => {
-            format!("{who} gets no usable proposal from {from} in time, so it votes nil")
-        }
-        Awaited::Precommits => {
-            format!("{who} gives up on {}, in which it sees no block committed", whose("round"))
-        }
-        Awaited::Ack => format!("{who} gets no ack from {from} in time, so its probe fails"),
-        Awaited::Refutation => {
-            format!("{who} hears no refutation from {from} in time, so it declares {from} dead")
-        }
-        Awaited::Heartbeat => {
-            format!(
-                "{who} has no new heartbeat from {from} within the timeout, so it suspects {from}"
-            )
-        }
-        Awaited::LeaseRenewal => {
-            format!("{who} gets no renewal from {from} in time, so it frees the lease")
-        }
-    }
-}
-
-fn refusal(why: Refusal, who: Address, epoch: &str) -> String {
-    match why {
-        Refusal::OldEpoch => format!("whose {epoch} is out of date"),
-        Refusal::VotedFor(other) if other == who => {
-            format!("because it has voted for itself in this {epoch}")
-        }
-        Refusal::VotedFor(other) => format!("because it has voted for {other} in this {epoch}"),
-        Refusal::LogBehind => "whose log is less up to date than its own".to_owned(),
-        Refusal::LeaderAlive => "because it still has a leader".to_owned(),
-    }
-}
-
-/// Words a lieutenant's values: `1 attack and 2 retreats`.
-pub(super) fn orders(OrderTally { attacks, retreats }: OrderTally) -> String {
-    let counts = [(attacks, "attack"), (retreats, "retreat")].into_iter().filter(|it| it.0 > 0);
-    english::list(counts.map(|(count, order)| english::count(count, order)), "and")
-}
-
-fn retreat(who: Address, silent: Peers, opposed: Peers, tally: OrderTally) -> String {
-    // With several rounds, a value can be retreat because of what others relay.
-    let is_whole = silent.has_more
-        || opposed.has_more
-        || silent.named().chain(opposed.named()).count() == usize::from(tally.retreats);
-    let partly = if is_whole { "" } else { "partly " };
-    let opposed = opposed.named().next().map(|_| format!("from {}", list(opposed)));
-    let silent = silent
-        .named()
-        .next()
-        .map(|_| format!("nothing from {} by the deadline, which counts as retreat", list(silent)));
-    let sources = opposed.into_iter().chain(silent).collect::<Vec<_>>().join(", and ");
-    let sources = if sources.is_empty() { sources } else { format!(" ({partly}{sources})") };
-    let rule = match tally.retreats.cmp(&tally.attacks) {
-        Ordering::Greater if tally.attacks == 0 => ", so it retreats",
-        Ordering::Greater => ", so it retreats with the majority",
-        Ordering::Equal => ": a tie, so it retreats by default",
-        Ordering::Less => {
-            ", but the attacks differ and none has a majority, so it retreats by default"
-        }
-    };
-    format!("{who} has {}{sources}{rule}", orders(tally))
-}
-
-/// Says what `who` decided and why, without a capital or a full stop.
+/// Says what `node` decided and why, without a capital or a full stop.
 #[expect(clippy::too_many_lines, reason = "one sentence for each decision")]
 pub(crate) fn sentence(
-    who: Address,
+    node: Address,
     kind: DecisionKind,
     terms: &Terminology,
     values: &ValueNames,
@@ -131,30 +24,30 @@ pub(crate) fn sentence(
     use DecisionKind as D;
     let epoch = terms.epoch;
     match kind {
-        D::TimesOut(awaited, peers) => timeout(who, awaited, peers),
+        D::TimesOut(awaited, peers) => timeout(node, awaited, peers),
         D::IgnoresDuplicate => {
-            format!("{who} has seen this request before, so it ignores the duplicate")
+            format!("{node} has seen this request before, so it ignores the duplicate")
         }
         D::TooFewReplies { is_broadcast: true } => {
-            format!("{who} gets too few matching replies in time")
+            format!("{node} gets too few matching replies in time")
         }
         D::TooFewReplies { is_broadcast: false } => format!(
-            "{who} gets too few matching replies in time, so any retry goes to every replica"
+            "{node} gets too few matching replies in time, so any retry goes to every replica"
         ),
         D::RefusesVote(candidate, why) => {
-            format!("{who} refuses to vote for {candidate}, {}", refusal(why, who, epoch))
+            format!("{node} refuses to vote for {candidate}, {}", refusal(why, node, epoch))
         }
         D::SplitsVote(rival) => {
-            format!("{who} and {rival} are candidates in the same {epoch}, so they split the vote")
+            format!("{node} and {rival} are candidates in the same {epoch}, so they split the vote")
         }
         D::LosesQuorum => {
-            format!("{who} hears from no majority, so CheckQuorum makes it step down")
+            format!("{node} hears from no majority, so CheckQuorum makes it step down")
         }
         D::StepsDown(rival) => {
-            format!("{who} learns that {rival} has a higher {epoch}, so it steps down")
+            format!("{node} learns that {rival} has a higher {epoch}, so it steps down")
         }
         D::RejectsStaleLeader(old) => {
-            format!("{who} rejects a message from {old}, whose {epoch} is out of date")
+            format!("{node} rejects a message from {old}, whose {epoch} is out of date")
         }
         D::Discards { first, last, leader, was_committed } => {
             let (entries, conflict) = if first == last {
@@ -164,162 +57,174 @@ pub(crate) fn sentence(
             };
             if was_committed {
                 format!(
-                    "{who} discards {entries} to match {leader}, although it had committed entry {first}"
+                    "{node} discards {entries} to match {leader}, although it had committed entry {first}"
                 )
             } else {
                 format!(
-                    "{who} discards its uncommitted {entries}, which {conflict} with the log of {leader}"
+                    "{node} discards its uncommitted {entries}, which {conflict} with the log of {leader}"
                 )
             }
         }
         D::CountsOldEntry { commits: true } => {
-            format!("{who} commits an entry of an earlier term, just because a majority has it")
+            format!("{node} commits an entry of an earlier term, just because a majority has it")
         }
         D::CountsOldEntry { commits: false } => {
             format!(
-                "a majority has an entry of an earlier term, but {who} may not commit it by counting"
+                "a majority has an entry of an earlier term, but {node} may not commit it by counting"
             )
         }
         D::ReadsLocally { has_lease: true } => {
-            format!("{who} trusts its lease, so it answers the read without asking the others")
+            format!("{node} trusts its lease, so it answers the read without asking the others")
         }
         D::ReadsLocally { has_lease: false } => {
-            format!("{who} answers the read without checking that it is still the leader")
+            format!("{node} answers the read without checking that it is still the leader")
         }
         D::Preempted(rival) => {
-            format!("{rival} has started a higher ballot, so {who} abandons its own")
+            format!("{rival} has started a higher ballot, so {node} abandons its own")
         }
         D::LowBallot { proposer, accepts: false } => {
-            format!("{who} has promised a higher ballot, so it rejects that of {proposer}")
+            format!("{node} has promised a higher ballot, so it rejects that of {proposer}")
         }
         D::LowBallot { proposer, accepts: true } => {
             format!(
-                "{who} accepts the proposal of {proposer}, although it has promised a higher ballot"
+                "{node} accepts the proposal of {proposer}, although it has promised a higher ballot"
             )
         }
-        D::Adopts { value, own, acceptor, has_rival } => {
+        D::Adopts { value, own_value, acceptor, has_rival } => {
             let value = values.name(value);
-            let own =
-                own.map(|own| format!(" instead of {}", values.name(own))).unwrap_or_default();
-            let proposer = if acceptor == Some(who) { "it".to_owned() } else { who.to_string() };
-            let acceptor = acceptor.map_or_else(|| "an acceptor".to_owned(), |it| it.to_string());
+            let instead = match own_value {
+                Some(own_value) => format!(" instead of {}", values.name(own_value)),
+                None => String::new(),
+            };
+            let proposer = if acceptor == Some(node) { "it".to_owned() } else { node.to_string() };
+            let acceptor = match acceptor {
+                Some(acceptor) => acceptor.to_string(),
+                None => "an acceptor".to_owned(),
+            };
             let rank = if has_rival { " in the highest reported ballot" } else { "" };
             format!(
-                "{acceptor} has accepted {value}{rank}, so {proposer} must propose {value}{own}"
+                "{acceptor} has accepted {value}{rank}, so {proposer} must propose {value}{instead}"
             )
         }
         D::ProposesOwn { value, ignores: false } => {
             format!(
-                "no promise in its quorum carries a value, so {who} is free to propose {}",
+                "no promise in its quorum carries a value, so {node} is free to propose {}",
                 values.name(value)
             )
         }
         D::ProposesOwn { value, ignores: true } => {
             format!(
-                "{who} proposes {}, and ignores the accepted value in a promise",
+                "{node} proposes {}, and ignores the accepted value in a promise",
                 values.name(value)
             )
         }
         D::LearnsWithoutQuorum(acceptor) => {
-            format!("{who} takes the value that {acceptor} reports as chosen, without a quorum")
+            format!("{node} takes the value that {acceptor} reports as chosen, without a quorum")
         }
         D::RecoversLog { last: 0 } => {
-            format!("no promise in its quorum reports an entry, so {who} leads with an empty log")
+            format!("no promise in its quorum reports an entry, so {node} leads with an empty log")
         }
         D::RecoversLog { last } => format!(
-            "no promise in its quorum reports anything after entry {last}, so the log of {who} ends there"
+            "no promise in its quorum reports anything after entry {last}, so the log of {node} ends there"
         ),
         D::FoundsCluster => {
-            format!("{who} does not wait to be added, so it counts only itself as a member")
+            format!("{node} does not wait to be added, so it counts only itself as a member")
         }
         D::LeaseExpires => {
-            format!("the lease of {who} expires before it is renewed, so it steps down")
+            format!("the lease of {node} expires before it is renewed, so it steps down")
         }
         D::SkipsCatchUp => {
-            format!("{who} takes over with its own data, without asking the other replicas")
+            format!("{node} takes over with its own data, without asking the other replicas")
         }
         D::AcknowledgesEarly => {
-            format!("{who} acknowledges the write before a majority has confirmed it")
+            format!("{node} acknowledges the write before a majority has confirmed it")
         }
-        D::AcceptsStalePrimary { old, theirs, own } => format!(
-            "without fencing, {who} accepts the write of {old} from epoch {theirs} over its data from epoch {own}"
+        D::AcceptsStalePrimary {
+            primary: old,
+            primary_epoch: stale_epoch,
+            data_epoch: stored_epoch,
+        } => format!(
+            "without fencing, {node} accepts the write of {old} from epoch {stale_epoch} over its data from epoch {stored_epoch}"
         ),
         D::SloppyAnswer { is_write } => format!(
-            "{who} stops waiting, and {} with too few replies (a sloppy quorum)",
+            "{node} stops waiting, and {} with too few replies (a sloppy quorum)",
             if is_write { "acknowledges the write" } else { "answers the read" }
         ),
         D::ReadsUnsettled => format!(
-            "{who} returns a value that some of its quorum lack, and does not wait for them to get it"
+            "{node} returns a value that some of its quorum lack, and does not wait for them to get it"
         ),
         D::PicksNewest { value, other } => {
-            let [value, other] = [value, other].map(|it| values.name(it));
+            let value = values.name(value);
+            let other = values.name(other);
             format!(
-                "the replies to {who} have {other} and {value}, so it returns {value}, which has the higher version"
+                "the replies to {node} have {other} and {value}, so it returns {value}, which has the higher version"
             )
         }
-        D::KeyLocked(key) => format!("another transaction has locked k{key}, so {who} votes NO"),
+        D::KeyLocked(key) => format!("another transaction has locked k{key}, so {node} votes NO"),
         D::ReadWaitsForLock(key) => {
-            format!("an undecided transaction has locked k{key}, so the read waits at {who}")
+            format!("an undecided transaction has locked k{key}, so the read waits at {node}")
         }
         D::StaysInDoubt(coordinator) => format!(
-            "{who} has prepared to commit and has no decision from {coordinator}, so it stays in doubt and keeps its lock"
+            "{node} has prepared to commit and has no decision from {coordinator}, so it stays in doubt and keeps its lock"
         ),
         D::DecidesHeuristically(coordinator) => format!(
-            "{who} gets no decision from {coordinator}, so it guesses and commits (a heuristic decision)"
+            "{node} gets no decision from {coordinator}, so it guesses and commits (a heuristic decision)"
         ),
         D::PresumesAbort(participant) => {
-            format!("{who} has no record of a commit, so it tells {participant} to abort")
+            format!("{node} has no record of a commit, so it tells {participant} to abort")
         }
         D::StartsTermination(coordinator) => {
             format!(
-                "{who} has no decision from {coordinator} in time, so it starts the termination protocol"
+                "{node} has no decision from {coordinator} in time, so it starts the termination protocol"
             )
         }
         D::Terminates { commit: true } => {
-            format!("{who} knows of a pre-commit, so it commits without the coordinator")
+            format!("{node} knows of a pre-commit, so it commits without the coordinator")
         }
         D::Terminates { commit: false } => {
-            format!("no participant that {who} reaches is pre-committed, so it aborts")
+            format!("no participant that {node} reaches is pre-committed, so it aborts")
         }
         D::ForwardsRequest(primary) => format!(
-            "{who} has seen no proposal for a request that it receives, so it forwards the request to {primary}"
+            "{node} has seen no proposal for a request that it receives, so it forwards the request to {primary}"
         ),
         D::SeesConflictingVote(voter) => format!(
-            "{voter} prepares another request than the primary proposed to {who}, so {who} cannot count it"
+            "{voter} prepares another request than the primary proposed to {node}, so {node} cannot count it"
         ),
-        D::Locks => format!("a quorum has voted for the block, so {who} locks on it"),
+        D::Locks => format!("a quorum has voted for the block, so {node} locks on it"),
         D::KeepsLock(proposer) => {
-            format!("{who} is locked on another block, so it refuses the proposal of {proposer}")
+            format!("{node} is locked on another block, so it refuses the proposal of {proposer}")
         }
-        D::Retreats { silent, opposed, tally } => retreat(who, silent, opposed, tally),
+        D::Retreats { silent, opposed, tally } => retreat(node, silent, opposed, tally),
         D::Attacks(tally) if tally.retreats == 0 => {
-            format!("{who} has {}, so it attacks", orders(tally))
+            format!("{node} has {}, so it attacks", orders(tally))
         }
         D::Attacks(tally) => {
-            format!("{who} has {}, so it attacks with the majority", orders(tally))
+            format!("{node} has {}, so it attacks with the majority", orders(tally))
         }
         D::AppliesAgain => {
-            format!("{who} does not recognise a write that it has applied, so it applies it again")
+            format!("{node} does not recognise a write that it has applied, so it applies it again")
         }
-        D::Delivers { message, .. } => format!("{who} delivers message {message} to a consumer"),
-        D::Processes { queue, .. } => format!("{who} finishes a message from {queue}"),
+        D::Delivers { message, .. } => format!("{node} delivers message {message} to a consumer"),
+        D::Processes { queue, .. } => format!("{node} finishes a message from {queue}"),
         D::SeesTwoOrders(commander) => {
-            format!("{commander} has signed two different orders, so {who} retreats by default")
+            format!("{commander} has signed two different orders, so {node} retreats by default")
         }
         D::PhiExceeded(peer) => format!(
-            "{who} measures a gap in the heartbeats of {peer} that takes phi over the threshold, so it suspects {peer}"
+            "{node} measures a gap in the heartbeats of {peer} that takes phi over the threshold, so it suspects {peer}"
         ),
         D::DropsRumour(key) => {
-            format!("{who} loses interest in the rumour about k{key}, and stops spreading it")
+            format!("{node} loses interest in the rumour about k{key}, and stops spreading it")
         }
         D::ForgetsDelete { key, had_tombstone: true } => {
-            format!("the tombstone of k{key} expires, so {who} forgets that the key was deleted")
+            format!("the tombstone of k{key} expires, so {node} forgets that the key was deleted")
         }
         D::ForgetsDelete { key, had_tombstone: false } => {
-            format!("{who} deletes k{key} without a tombstone, so it keeps no record of the delete")
+            format!(
+                "{node} deletes k{key} without a tombstone, so it keeps no record of the delete"
+            )
         }
         D::CacheExpires => {
-            format!("{who} finds that its cache entry has expired, so it must call its dependency")
+            format!("{node} finds that its cache entry has expired, so it must call its dependency")
         }
     }
 }
@@ -365,4 +270,151 @@ pub(crate) const fn label(kind: DecisionKind) -> &'static str {
         D::ForgetsDelete { .. } => "forgets delete",
         D::CacheExpires => "cache expired",
     }
+}
+
+/// Says what `node` does when it has waited too long for something from `peers`.
+fn timeout(node: Address, awaited: Awaited, peers: Peers) -> String {
+    let from = list(peers);
+    let waits_for_itself = peers.named().eq([node]);
+    // `whose("view")` is "the view of n2", or "its own view".
+    let whose = |noun: &str| {
+        if waits_for_itself { format!("its own {noun}") } else { format!("the {noun} of {from}") }
+    };
+    // `without("vote")` is " without the votes of n2 and n3", or empty if no peer is named.
+    let without = |noun: &str| match peers.named().count() {
+        0 => String::new(),
+        count => format!(" without the {} of {from}", english::noun(count, noun)),
+    };
+
+    match awaited {
+        Awaited::Leader => {
+            format!(
+                "{node} hears nothing from the leader {from} for an election timeout, so it seeks election"
+            )
+        }
+        Awaited::Votes => format!(
+            "the election of {node} times out{}, so it raises its term again",
+            without("vote")
+        ),
+        Awaited::PreVotes => format!("the election of {node} times out{}", without("vote")),
+        Awaited::Promises => format!("the ballot of {node} times out{}", without("promise")),
+        Awaited::Acceptances => format!("the ballot of {node} times out{}", without("acceptance")),
+        Awaited::TransactionVotes if peers.named().count() == 1 => {
+            format!("the vote of {from} is overdue, so {node} aborts the transaction")
+        }
+        Awaited::TransactionVotes => {
+            format!("the votes of {from} are overdue, so {node} aborts the transaction")
+        }
+        Awaited::PreCommitAcks => format!("{node} stops waiting, and commits{}", without("ack")),
+        Awaited::Replies => {
+            format!("{node} gets no reply from {from} in time, and has too few replies to respond")
+        }
+        Awaited::Execution => {
+            format!("a request waits too long at {node}, so it asks to replace the primary {from}")
+        }
+        Awaited::NewView => {
+            format!("{node} does not see the view of {from} start in time, so it tries the next")
+        }
+        Awaited::View => {
+            format!("{node} gives up on {}, in which it sees no decision in time", whose("view"))
+        }
+        Awaited::Proposal if waits_for_itself => {
+            format!("{node} has no usable proposal of its own in time, so it votes nil")
+        }
+        Awaited::Proposal => {
+            format!("{node} gets no usable proposal from {from} in time, so it votes nil")
+        }
+        Awaited::Precommits => {
+            format!("{node} gives up on {}, in which it sees no block committed", whose("round"))
+        }
+        Awaited::Ack => format!("{node} gets no ack from {from} in time, so its probe fails"),
+        Awaited::Refutation => {
+            format!("{node} hears no refutation from {from} in time, so it declares {from} dead")
+        }
+        Awaited::Heartbeat => {
+            format!(
+                "{node} has no new heartbeat from {from} within the timeout, so it suspects {from}"
+            )
+        }
+        Awaited::LeaseRenewal => {
+            format!("{node} gets no renewal from {from} in time, so it frees the lease")
+        }
+    }
+}
+
+/// Says why `node` refuses to vote, as a clause that follows the candidate's name.
+fn refusal(why: Refusal, node: Address, epoch: &str) -> String {
+    match why {
+        Refusal::OldEpoch => format!("whose {epoch} is out of date"),
+        Refusal::VotedFor(other) if other == node => {
+            format!("because it has voted for itself in this {epoch}")
+        }
+        Refusal::VotedFor(other) => format!("because it has voted for {other} in this {epoch}"),
+        Refusal::LogBehind => "whose log is less up to date than its own".to_owned(),
+        Refusal::LeaderAlive => "because it still has a leader".to_owned(),
+    }
+}
+
+/// Counts the orders that a lieutenant has received: `1 attack and 2 retreats`.
+pub(super) fn orders(tally: OrderTally) -> String {
+    let mut counts = Vec::new();
+    if tally.attacks > 0 {
+        counts.push(english::count(tally.attacks, "attack"));
+    }
+    if tally.retreats > 0 {
+        counts.push(english::count(tally.retreats, "retreat"));
+    }
+    english::list(counts, "and")
+}
+
+/// Says why a lieutenant retreats. The `silent` peers sent nothing, and the `opposed` ones sent
+/// "retreat".
+fn retreat(node: Address, silent: Peers, opposed: Peers, tally: OrderTally) -> String {
+    let sources = retreat_sources(silent, opposed, tally);
+    let rule = match tally.retreats.cmp(&tally.attacks) {
+        Ordering::Greater if tally.attacks == 0 => ", so it retreats",
+        Ordering::Greater => ", so it retreats with the majority",
+        Ordering::Equal => ": a tie, so it retreats by default",
+        Ordering::Less => {
+            ", but the attacks differ and none has a majority, so it retreats by default"
+        }
+    };
+    format!("{node} has {}{sources}{rule}", orders(tally))
+}
+
+/// Says in parentheses where a lieutenant's retreats come from. Returns an empty string if no peer
+/// is known.
+fn retreat_sources(silent: Peers, opposed: Peers, tally: OrderTally) -> String {
+    let opposed_count = opposed.named().count();
+    let silent_count = silent.named().count();
+
+    let mut sources = Vec::new();
+    if opposed_count > 0 {
+        sources.push(format!("from {}", list(opposed)));
+    }
+    if silent_count > 0 {
+        let from = list(silent);
+        sources.push(format!("nothing from {from} by the deadline, which counts as retreat"));
+    }
+    if sources.is_empty() {
+        return String::new();
+    }
+
+    // Say "partly" if the listed peers do not account for all the retreats. With several rounds, a
+    // value can also be "retreat" because of what others relay. A list that ends in "others" is
+    // taken to be complete.
+    let explains_all = silent.has_more
+        || opposed.has_more
+        || silent_count + opposed_count == usize::from(tally.retreats);
+    let partly = if explains_all { "" } else { "partly " };
+    format!(" ({partly}{})", sources.join(", and "))
+}
+
+/// Lists peers: `n1 and n2`, or `n1, n2, n3 and others`.
+fn list(peers: Peers) -> String {
+    let mut names: Vec<String> = peers.named().map(|peer| peer.to_string()).collect();
+    if peers.has_more {
+        names.push("others".to_owned());
+    }
+    english::list(names, "and")
 }

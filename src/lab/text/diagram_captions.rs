@@ -9,43 +9,54 @@ use crate::sim::{Address, ClientReport, EventKind, ProtocolEvent, Record, Role, 
 
 /// Describes a local event at a node or client.
 pub(crate) fn local_event(record: &Record, terms: &Terminology) -> String {
-    let Some(who) = record.who else { return describe(record, terms) };
+    let Some(address) = record.who else { return describe(record, terms) };
     match &record.what {
-        EventKind::Corrupted { .. } => format!("a bit flips at {who}"),
+        EventKind::Corrupted { .. } => format!("a bit flips at {address}"),
         EventKind::Fired { timer } if TimerPurpose::of(timer) == Some(TimerPurpose::Lease) => {
-            format!("{who}'s lease expires")
+            format!("{address}'s lease expires")
         }
-        EventKind::Fired { timer } if who.is_node() => format!("{who}: {}", timer_title(timer)),
-        EventKind::Fired { .. } => format!("{who}: attempt timeout"),
+        EventKind::Fired { timer } if address.is_node() => {
+            format!("{address}: {}", timer_title(timer))
+        }
+        // The timer is not a node's, so it is captioned as the timeout of a client's attempt.
+        EventKind::Fired { .. } => format!("{address}: attempt timeout"),
         EventKind::Noted(event) => {
-            protocol_event(who, event).unwrap_or_else(|| describe(record, terms))
+            protocol_event(address, event).unwrap_or_else(|| describe(record, terms))
         }
         EventKind::Client(ClientReport::GaveUp { .. })
             if service_events::is_service_graph(terms) =>
         {
-            format!("{who}: request fails")
+            format!("{address}: request fails")
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => format!("{who} times out"),
-        EventKind::Client(ClientReport::Judged { node, healthy, .. }) => {
-            format!("{who}: {node} {}", if *healthy { "healthy" } else { "unhealthy" })
+        EventKind::Client(ClientReport::GaveUp { .. }) => format!("{address} times out"),
+        EventKind::Client(ClientReport::Judged { node: target, healthy, .. }) => {
+            format!("{address}: {target} {}", if *healthy { "healthy" } else { "unhealthy" })
         }
-        EventKind::Client(ClientReport::Avoided { node, .. }) => format!("{who} avoids {node}"),
+        EventKind::Client(ClientReport::Avoided { node: target, .. }) => {
+            format!("{address} avoids {target}")
+        }
         EventKind::Client(ClientReport::Circuit { state, .. }) => {
-            format!("{who}: circuit {}", state.word())
+            format!("{address}: circuit {}", state.word())
         }
         _ => describe(record, terms),
     }
 }
 
-fn protocol_event(who: Address, event: &ProtocolEvent) -> Option<String> {
+/// Captions an event that a node reports. Returns `None` if the event has no special caption.
+fn protocol_event(address: Address, event: &ProtocolEvent) -> Option<String> {
     Some(match event {
-        ProtocolEvent::Role { role: Role::Candidate, .. } => format!("{who} becomes a candidate"),
-        ProtocolEvent::Role { role, .. } if !role.is_alone() => format!("{who} steps down"),
-        ProtocolEvent::Decided { .. } => format!("{who} learns the decision"),
-        ProtocolEvent::Accuses { culprit, .. } => format!("{who} proves {culprit} Byzantine"),
-        ProtocolEvent::Overloaded { waiting } => format!("{who} overloaded, {waiting} queued"),
-        ProtocolEvent::Taken { waiting, .. } => format!("{who}: pool exhausted, {waiting} queued"),
-        ProtocolEvent::Relieved => format!("{who}: overload ends"),
+        ProtocolEvent::Role { role: Role::Candidate, .. } => {
+            format!("{address} becomes a candidate")
+        }
+        // `is_alone` is true for a leader or a primary.
+        ProtocolEvent::Role { role, .. } if !role.is_alone() => format!("{address} steps down"),
+        ProtocolEvent::Decided { .. } => format!("{address} learns the decision"),
+        ProtocolEvent::Accuses { culprit, .. } => format!("{address} proves {culprit} Byzantine"),
+        ProtocolEvent::Overloaded { waiting } => format!("{address} overloaded, {waiting} queued"),
+        ProtocolEvent::Taken { waiting, .. } => {
+            format!("{address}: pool exhausted, {waiting} queued")
+        }
+        ProtocolEvent::Relieved => format!("{address}: overload ends"),
         _ => return None,
     })
 }

@@ -1,5 +1,7 @@
 //! Formats durations and instants. Rounding never makes a time that exceeds a limit look equal to
 //! that limit.
+//!
+//! `Span` and `Instant` both count microseconds.
 
 use crate::oracles::finding::{format_exact, format_with_slo};
 use crate::sim::event_and_timer_text::format_duration;
@@ -11,21 +13,22 @@ pub fn span(span: Span) -> String {
 }
 
 /// Formats an elapsed time against its limit: `42 of 250 ms`.
-pub fn of(taken: Span, most: Span) -> String {
-    let in_millis = |span: Span| (1_000..1_000_000).contains(&span.0);
-    if in_millis(taken) && in_millis(most) {
-        return format!("{} of {}", taken.0 / 1_000, format_exact(most));
+pub fn of(elapsed: Span, limit: Span) -> String {
+    // If both times are from 1 ms to under 1 s, write their common unit only once.
+    let is_in_millis = |span: Span| (1_000..1_000_000).contains(&span.0);
+    if is_in_millis(elapsed) && is_in_millis(limit) {
+        return format!("{} of {}", elapsed.0 / 1_000, format_exact(limit));
     }
-    format!("{} of {}", span(taken), format_exact(most))
+    format!("{} of {}", span(elapsed), format_exact(limit))
 }
 
 /// Formats the time that a request has taken against its SLO: `42 of 250 ms`, or
 /// `261 ms (SLO 250 ms)` once it is over.
-pub fn waits(waited: Span, most: Span) -> String {
-    if waited <= most {
-        return of(waited, most);
+pub fn waits(waited: Span, limit: Span) -> String {
+    if waited <= limit {
+        return of(waited, limit);
     }
-    format_with_slo(waited, most)
+    format_with_slo(waited, limit)
 }
 
 /// Formats an instant in seconds: `0.286 s`.
@@ -35,8 +38,8 @@ pub fn instant(at: Instant) -> String {
 
 /// Formats the time elapsed since `at`: `12 ms ago`, or `just now`.
 pub fn ago(now: Instant, at: Instant) -> String {
-    let since = now.since(at);
-    if since < Span::millis(1) { "just now".to_owned() } else { format!("{} ago", span(since)) }
+    let elapsed = now.since(at);
+    if elapsed < Span::millis(1) { "just now".to_owned() } else { format!("{} ago", span(elapsed)) }
 }
 
 #[cfg(test)]

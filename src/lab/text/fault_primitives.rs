@@ -1,4 +1,5 @@
-//! Describes each fault primitive in one sentence.
+//! Describes each fault primitive in one sentence. The simulator carries out a fault as one or more
+//! *primitives*: a partition, for example, blocks several links.
 
 use super::fault_descriptions::group;
 use crate::english;
@@ -7,16 +8,15 @@ use crate::sim::{
     Rejection, Setting, Span,
 };
 
-/// Describes what a fault primitive (one low-level effect of a fault) does, as a phrase to put
-/// after the fault's id: `blocks the link n1 → n2`.
+/// The most nodes that are listed by name. More are counted.
+const NAMES_MAX: usize = 5;
+
+/// Describes what a fault primitive does, as a phrase to put after the fault's id:
+/// `blocks the link n1 → n2`.
 pub(super) fn effect(primitive: &FaultPrimitive) -> String {
     match primitive {
-        FaultPrimitive::Link { from, to, fate } => {
-            let verb = match fate {
-                _ if *fate == LinkImpairment::CUT => "blocks",
-                _ if *fate == LinkImpairment::default() => "takes a message off",
-                _ => "degrades",
-            };
+        FaultPrimitive::Link { from, to, fate: impairment } => {
+            let verb = link_verb(impairment);
             format!("{verb} the link {} → {}", describe_targets(from), describe_targets(to))
         }
         FaultPrimitive::Omit { node, rate, .. } => {
@@ -27,10 +27,10 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
             ProcessState::Paused => format!("pauses {}", describe_targets(node)),
             ProcessState::Down => format!("crashes {}", describe_targets(node)),
         },
-        FaultPrimitive::Disk { node, mood, .. } => {
-            format!("sets the disk mode of {} to {}", describe_targets(node), mood.word())
+        FaultPrimitive::Disk { node, mood: mode, .. } => {
+            format!("sets the disk mode of {} to {}", describe_targets(node), mode.word())
         }
-        FaultPrimitive::Write { node, trouble } => match trouble {
+        FaultPrimitive::Write { node, trouble: fault } => match fault {
             DiskFault::Slow(by) => {
                 format!("delays each disk write of {} by {by}", describe_targets(node))
             }
@@ -59,8 +59,11 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
             format!("fails {rate} of the requests to {}", describe_targets(node))
         }
         FaultPrimitive::Content { node, keys, content } => {
-            let how = if *content == Content::Stale { "stale" } else { "corrupt" };
-            format!("makes {} return {how} values for {keys} of the keys", describe_targets(node))
+            let quality = if *content == Content::Stale { "stale" } else { "corrupt" };
+            format!(
+                "makes {} return {quality} values for {keys} of the keys",
+                describe_targets(node)
+            )
         }
         FaultPrimitive::Setting { node, setting } => misconfiguration(node, *setting),
         FaultPrimitive::Turn { node, .. } => {
@@ -74,15 +77,26 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
             format!("makes {} acknowledge before fsync", describe_targets(node))
         }
         FaultPrimitive::Lie { node, lie } => byzantine_behaviour(node, lie),
-        FaultPrimitive::Corrupt { node, spot, .. } => {
-            format!("flips bits {} {}", spot.words(), describe_targets(node))
+        FaultPrimitive::Corrupt { node, spot: site, .. } => {
+            format!("flips bits {} {}", site.words(), describe_targets(node))
         }
+    }
+}
+
+fn link_verb(impairment: &LinkImpairment) -> &'static str {
+    if *impairment == LinkImpairment::CUT {
+        "blocks"
+    } else if *impairment == LinkImpairment::default() {
+        // An empty impairment only records that a script's rule has intercepted a message.
+        "takes a message off"
+    } else {
+        "degrades"
     }
 }
 
 fn describe_targets(target: &NodeSelector) -> String {
     match target {
-        NodeSelector::Only(members) => group(members.iter().copied(), 5),
+        NodeSelector::Only(members) => group(members.iter().copied(), NAMES_MAX),
         NodeSelector::Leader => "the leader".to_owned(),
         NodeSelector::NotLeader => "all but the leader".to_owned(),
         NodeSelector::OtherHalf => "half of the others".to_owned(),
@@ -98,46 +112,37 @@ fn describe_targets(target: &NodeSelector) -> String {
 
 /// Describes the effect of a misconfiguration.
 fn misconfiguration(node: &NodeSelector, setting: Setting) -> String {
+    let nodes = describe_targets(node);
     match setting {
         Setting::Timers { factor } => {
-            format!("multiplies the timeouts of {} by {factor}", describe_targets(node))
+            format!("multiplies the timeouts of {nodes} by {factor}")
         }
         Setting::Flush { after } => {
-            format!("delays disk flushes of {} by {after}", describe_targets(node))
+            format!("delays disk flushes of {nodes} by {after}")
         }
-        Setting::Bug => format!("gives {} a software bug", describe_targets(node)),
-        Setting::Poison => format!("makes {} crash on any input", describe_targets(node)),
+        Setting::Bug => format!("gives {nodes} a software bug"),
+        Setting::Poison => format!("makes {nodes} crash on any input"),
     }
 }
 
 /// Describes a node's Byzantine behaviour.
 fn byzantine_behaviour(node: &NodeSelector, lie: &Lie) -> String {
+    let nodes = describe_targets(node);
     match lie {
-        Lie::Tell { says, to: None } => {
-            format!("makes {} {}", describe_targets(node), says.words())
+        Lie::Tell { says: kind, to: None } => {
+            format!("makes {nodes} {}", kind.words())
         }
-        Lie::Tell { says, to: Some(to) } => {
-            format!("makes {} {} to {}", describe_targets(node), says.words(), describe_targets(to))
+        Lie::Tell { says: kind, to: Some(to) } => {
+            format!("makes {nodes} {} to {}", kind.words(), describe_targets(to))
         }
         Lie::Equivocate { second } => {
-            format!(
-                "makes {} equivocate towards {}",
-                describe_targets(node),
-                describe_targets(second)
-            )
+            format!("makes {nodes} equivocate towards {}", describe_targets(second))
         }
         Lie::Withhold { from } => {
-            format!(
-                "makes {} withhold messages from {}",
-                describe_targets(node),
-                describe_targets(from)
-            )
+            format!("makes {nodes} withhold messages from {}", describe_targets(from))
         }
         Lie::Replay { rate } => {
-            format!(
-                "makes {} replay an old message after {rate} of its messages",
-                describe_targets(node)
-            )
+            format!("makes {nodes} replay an old message after {rate} of its messages")
         }
     }
 }

@@ -2,8 +2,18 @@
 //!
 //! Messages are named as in their protocol's paper. The default is the name of the `MessageKind`,
 //! which the protocol's `label` function can override. If you add a message kind whose name is
-//! longer than `SHORT_MAX`, give it a short form in that function. Only the stage uses that, and it
-//! must be an abbreviation of the name, so that a message has one name.
+//! longer than `SHORT_MAX`, give it a short form in that function. Only the drawing of the cluster
+//! uses the short form. It must be an abbreviation of the name, so that a message has one name.
+//!
+//! `asks` returns the operation of a client's request, and `answers` the outcome of a response.
+//! Keys from `RESERVED_KEYS` up are not client data: health monitors use them for test requests.
+//!
+//! | Function | A write of 5 to k2 is called |
+//! |---|---|
+//! | `word` | `write k2=5` |
+//! | `name_without_value` | `write k2` |
+//! | `name`, `short_name` | `write` |
+//! | `noun` | `request` |
 
 use super::values::ValueNames;
 use crate::lab::scenario::script::message_names::{label, plain_label, response_label};
@@ -15,26 +25,36 @@ use crate::workloads::health_monitor::RESERVED_KEYS;
 /// Maximum length of a message's abbreviated name, such as `vote req`.
 pub(crate) const SHORT_MAX: usize = 9;
 
+/// The full and the abbreviated name of a message.
+pub(crate) struct Label {
+    pub full: String,
+    pub short: String,
+}
+
 /// Returns the name of a message: `RequestVote`, `vote granted`, `write k2=5`. `cause` is the
 /// message that it responds to, if any.
 pub fn word(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
-    names(summary, cause, &ValueNames::default()).0
+    names(summary, cause, &ValueNames::default()).full
 }
 
 /// Returns the name that all messages of a kind have. If it depends on their contents, as `vote
 /// granted` does, this is the name of the kind.
 pub(crate) fn kind_name(kind: &'static MessageKind) -> &'static str {
-    let [one, other] = [0, 1].map(|value| noun(&MessageSummary::new(kind, [value; 4])));
-    if one == other { one } else { kind.name }
+    // Name two sample messages with different fields, to see whether the contents matter.
+    let with_zeros = noun(&MessageSummary::new(kind, [0; 4]));
+    let with_ones = noun(&MessageSummary::new(kind, [1; 4]));
+    if with_zeros == with_ones { with_zeros } else { kind.name }
 }
 
 /// Returns the name of a message without any key, value or node: `write`, `vote granted`. Scripts,
 /// captions and arrows all use it.
 pub(crate) fn name(summary: &MessageSummary) -> &'static str {
-    plain_label(summary).0
+    let (full, _) = plain_label(summary);
+    full
 }
 
-/// Returns what a sentence calls a message. That of a client is a request, or the response to one.
+/// Returns what a sentence calls a message. Messages from and to a client are `request` and
+/// `response`.
 pub(crate) fn noun(summary: &MessageSummary) -> &'static str {
     match (summary.asks(), summary.answers()) {
         (Some(_), _) => "request",
@@ -45,9 +65,10 @@ pub(crate) fn noun(summary: &MessageSummary) -> &'static str {
 
 /// Appends the value that a message carries to its name, unless the name has it already.
 pub(crate) fn with_value(name: &str, value: Option<&str>) -> String {
-    let is_new =
-        |value: &&str| !format!(" {} ", name.replace('=', " ")).contains(&format!(" {value} "));
-    value.filter(is_new).map_or_else(|| name.to_owned(), |it| format!("{name} {it}"))
+    let Some(value) = value else { return name.to_owned() };
+    // The spaces ensure that only a whole word matches, such as the `5` in `write k2=5`.
+    let words = format!(" {} ", name.replace('=', " "));
+    if words.contains(&format!(" {value} ")) { name.to_owned() } else { format!("{name} {value}") }
 }
 
 /// Returns the name of a message without the value that it reads or writes: `write k2`, `read
@@ -67,8 +88,7 @@ pub(crate) fn name_without_value(
 
 /// Returns the name of a message in at most `SHORT_MAX` ASCII characters: `vote req`, `append`.
 pub(crate) fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
-    let [_, short] = both_names(summary, cause, &ValueNames::default());
-    short
+    both_names(summary, cause, &ValueNames::default()).short
 }
 
 /// Returns the `word` and the `short_name` of a message, with the values named as in its run.
@@ -76,19 +96,20 @@ pub(crate) fn both_names(
     summary: &MessageSummary,
     cause: Option<&MessageSummary>,
     values: &ValueNames,
-) -> [String; 2] {
-    let (full, short) = names(summary, cause, values);
-    let fitting = [&full, &short].into_iter().find(|it| it.len() <= SHORT_MAX);
-    let short = fitting.map_or("message", String::as_str).to_owned();
-    [full, short]
+) -> Label {
+    let Label { full, short } = names(summary, cause, values);
+    let short = if full.len() <= SHORT_MAX {
+        full.clone()
+    } else if short.len() <= SHORT_MAX {
+        short
+    } else {
+        "message".to_owned()
+    };
+    Label { full, short }
 }
 
-/// Returns the full and the abbreviated name of a message.
-fn names(
-    summary: &MessageSummary,
-    cause: Option<&MessageSummary>,
-    values: &ValueNames,
-) -> (String, String) {
+/// Returns both names of a message. Unlike `both_names`, it does not enforce `SHORT_MAX`.
+fn names(summary: &MessageSummary, cause: Option<&MessageSummary>, values: &ValueNames) -> Label {
     if let Some(op) = summary.asks() {
         return request_names(op, values);
     }
@@ -96,10 +117,10 @@ fn names(
         return response_names(outcome, values);
     }
     let (full, short) = label(summary, cause);
-    (full.to_owned(), short.to_owned())
+    Label { full: full.to_owned(), short: short.to_owned() }
 }
 
-fn request_names(op: Op, values: &ValueNames) -> (String, String) {
+fn request_names(op: Op, values: &ValueNames) -> Label {
     let (full, short) = match op {
         // Label a read as a monitor's test read only if its key is in `RESERVED_KEYS..2 *
         // RESERVED_KEYS`. Higher keys are not test reads: they encode service requests that carry a
@@ -110,7 +131,7 @@ fn request_names(op: Op, values: &ValueNames) -> (String, String) {
         Op::Write { value: DELETED, .. } => (asked(op), "delete"),
         Op::Write { .. } => (format!("write {}", operation(op, values)), "write"),
     };
-    (full, short.to_owned())
+    Label { full, short: short.to_owned() }
 }
 
 /// Formats a client's operation: `read k1`, `delete k1`, or `k1=5` for a write.
@@ -119,11 +140,10 @@ pub fn asked(op: Op) -> String {
 }
 
 fn operation(op: Op, values: &ValueNames) -> String {
-    let value = |it| values.name(it);
     match op {
-        Op::Write { key: RESERVED_KEYS.., value: written } => format!("test={}", value(written)),
+        Op::Write { key: RESERVED_KEYS.., value } => format!("test={}", values.name(value)),
         Op::Read { .. } | Op::Write { value: DELETED, .. } => op.to_string(),
-        Op::Write { key, value: written } => format!("k{key}={}", value(written)),
+        Op::Write { key, value } => format!("k{key}={}", values.name(value)),
     }
 }
 
@@ -132,23 +152,28 @@ pub fn value(value: u64) -> String {
     format_value(value)
 }
 
-/// Returns the value that a response has read. Some other outcomes are encoded as a read.
+/// Returns the value that a response has read. Failures, partial responses and stale responses are
+/// also encoded as `Outcome::Read`, but have no value.
 pub(crate) fn value_read(outcome: Outcome) -> Option<u64> {
-    let is_other =
-        outcome.failure().is_some() || [Outcome::IN_PART, Outcome::OLD].contains(&outcome);
+    let is_status_code =
+        outcome.failure().is_some() || outcome == Outcome::IN_PART || outcome == Outcome::OLD;
     match outcome {
-        Outcome::Read(value) if !is_other => value,
+        Outcome::Read(value) if !is_status_code => value,
         _ => None,
     }
 }
 
-fn response_names(outcome: Outcome, values: &ValueNames) -> (String, String) {
+fn response_names(outcome: Outcome, values: &ValueNames) -> Label {
     let (full, short) = response_label(outcome);
-    match (outcome, value_read(outcome)) {
-        (_, Some(found)) => (format!("{full} {}", values.name(found)), values.name(found)),
-        (Outcome::Redirect(Some(to)), _) => (format!("{full} to {to}"), short.to_owned()),
-        _ => (full.to_owned(), short.to_owned()),
+    if let Some(value) = value_read(outcome) {
+        let value = values.name(value);
+        return Label { full: format!("{full} {value}"), short: value };
     }
+    let full = match outcome {
+        Outcome::Redirect(Some(to)) => format!("{full} to {to}"),
+        _ => full.to_owned(),
+    };
+    Label { full, short: short.to_owned() }
 }
 
 #[cfg(test)]
@@ -177,7 +202,7 @@ mod tests {
             for id in 0..session.next_record().0 {
                 let Some(record) = session.record(EventId(id)) else { continue };
                 let EventKind::Sent { detail, .. } = &record.what else { continue };
-                let (full, short) = names(detail, None, &ValueNames::default());
+                let Label { full, short } = names(detail, None, &ValueNames::default());
                 seen.insert(detail.kind.name);
                 // A message gets its label and its other facts only if its protocol lists it.
                 let listed = session.scenario().protocol.entry().messages.iter();

@@ -9,6 +9,7 @@ pub(crate) mod diagram_captions;
 pub(crate) mod durations;
 pub mod fault_descriptions;
 mod fault_primitives;
+pub(crate) mod fault_sequence;
 pub(crate) mod findings;
 pub(crate) mod message_fields;
 pub mod message_label;

@@ -1,7 +1,20 @@
-//! Says in one sentence what a node was handling, and what it did about it.
+//! Says what a node was handling in one step, and what it did about it.
+//!
+//! A *step* is one call of a node's handler. Its *trigger* is the trace record that was handled,
+//! such as a message's arrival or a timeout. Its *effects* are the records that the handler wrote.
+//!
+//! A step has several descriptions, and the caller takes the first that fits. They come from three
+//! sources, in this order:
+//!
+//! 1. The *reaction* to a message, which the handler reports: "n2 votes for n1 in term 3."
+//! 2. A *decision* with its reason: "n1 learns that n3 has a higher term, so it steps down."
+//! 3. The trigger and the effects: "n2 receives Prepare from n1; it sends Promise to n1."
+//!
+//! In the trace, `who` is the node of a record. `EventKind::Noted` is an event that the protocol
+//! reports, and `EventKind::Life` is a crash, pause or restart.
 
 use super::reactions::Arrival;
-use super::trace_record::{self, Tense};
+use super::trace_record;
 use super::{decisions, fault_descriptions, message_label, values::ValueNames};
 use crate::english;
 use crate::lab::session::milestone::MilestoneEvent;
@@ -12,35 +25,337 @@ use crate::protocols::message_facts::MessageFacts;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::names::Name;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Reaction, Record, Span,
-    Terminology,
+    Address, ClientReport, DecisionKind, EventId, EventKind, FaultId, Outcome, ProtocolEvent,
+    Reaction, Record, Span, Terminology,
 };
 
-/// The most records that one handler is taken to write.
+/// The most records after a trigger that are searched for its effects.
 const EFFECTS_MAX: usize = 2_048;
 /// A message leaves at most this long after its cause was handled, once the disk has synced.
 const SEND_DELAY_MAX: Span = Span::millis(50);
 /// The most recipients that are listed by name.
 const NAMES_MAX: usize = 3;
 
-fn cause(record: &Record) -> Option<EventId> {
-    record.because.first().map(|cause| cause.id())
+/// Describes the step in which `record` was written. Returns alternatives, the longest first.
+pub(crate) fn narrate(session: &Session, record: &Record) -> Vec<String> {
+    let values = ValueNames::of_run(session);
+    let alternatives = match Step::containing(session, record, &values) {
+        Some(step) => step.alternatives(record),
+        None => vec![describe_alone(session, record)],
+    };
+    alternatives.iter().map(|text| values.rename(text)).collect()
 }
 
-/// Returns what the node of `record` was handling when it wrote that record.
+/// One call of a node's handler.
+struct Step<'a> {
+    session: &'a Session,
+    terms: &'a Terminology,
+    values: &'a ValueNames,
+    node: Address,
+    trigger: &'a Record,
+    effects: Vec<&'a Record>,
+}
+
+/// Something that a node did, and a reason that the name of the message does not reveal.
+struct ExplainedAction {
+    reason: String,
+    action: String,
+}
+
+impl<'a> Step<'a> {
+    /// Finds the step in which `record` was written. Returns `None` if it belongs to no node.
+    fn containing(
+        session: &'a Session,
+        record: &'a Record,
+        values: &'a ValueNames,
+    ) -> Option<Step<'a>> {
+        let trigger = trigger(session, record);
+        let node = trigger.who?;
+        let mut effects = effects(session, trigger);
+        // A protocol event with no trigger in the trace stands in as its own trigger. Count it as
+        // an effect too, so that it is described.
+        if matches!(trigger.what, EventKind::Noted(_)) {
+            effects.push(trigger);
+        }
+        Some(Step { session, terms: terminology(session), values, node, trigger, effects })
+    }
+
+    /// Lists the descriptions from all three sources. `record` is the one that was asked about.
+    fn alternatives(&self, record: &Record) -> Vec<String> {
+        let node = self.node;
+        let actions: Vec<String> =
+            [self.main_event(&self.effects), self.sent_messages()].into_iter().flatten().collect();
+
+        let mut alternatives = self.describe_reaction();
+
+        // Take the last decision, because its reason says more than the trigger does. Skip routine
+        // decisions, which a healthy cluster makes all the time, if the step has both a protocol
+        // event and sent messages to describe.
+        let has_both_actions = actions.len() >= 2;
+        let decision = self.decisions().rfind(|kind| !kind.is_routine() || !has_both_actions);
+        if let Some(decision) = decision {
+            let names = Names::of(self.session.scenario());
+            alternatives.push(self.describe_decision(decision, &names));
+        }
+
+        // Describe the trigger with ever fewer actions. If it is neither a timeout nor a message,
+        // describe only the actions, or the record itself if it is a crash, pause or restart or
+        // there are no actions.
+        if let Some(trigger) = self.describe_trigger() {
+            alternatives
+                .extend(ever_shorter_lists(&actions).map(|list| format!("{trigger}; it {list}.")));
+            if let Some(action) = actions.first() {
+                alternatives.push(format!("{node} {action}."));
+            }
+            alternatives.push(format!("{trigger}."));
+        } else if actions.is_empty() || matches!(record.what, EventKind::Life(_)) {
+            alternatives.push(describe_alone(self.session, record));
+        } else {
+            alternatives.extend(ever_shorter_lists(&actions).map(|list| format!("{node} {list}.")));
+        }
+        alternatives
+    }
+
+    /// Describes the trigger, if it is a timeout or the arrival of a message.
+    fn describe_trigger(&self) -> Option<String> {
+        let Step { session, node, .. } = *self;
+        let is_service_graph = session.scenario().services().is_some();
+        Some(match &self.trigger.what {
+            EventKind::Fired { timer: WORK_TIMER } if is_service_graph => {
+                format!("{node} finishes its own work on a request")
+            }
+            EventKind::Fired { timer } => format!("{node}'s {} expires", timer_title(timer)),
+            EventKind::Delivered { from, detail: message } => match message.asks() {
+                Some(_) if is_service_graph => format!("{node} receives a request from {from}"),
+                _ if (session.facts().is_granted_vote)(message) => {
+                    format!("{node} receives the vote of {from}")
+                }
+                Some(op) => format!("{node} receives a request ({op}) from {from}"),
+                None => format!("{node} receives {} from {from}", message_label::noun(message)),
+            },
+            _ => return None,
+        })
+    }
+
+    /// Says what the node did with a message, as its handler has reported. Returns no alternatives
+    /// if there is no such report.
+    fn describe_reaction(&self) -> Vec<String> {
+        let Step { session, terms, values, node, trigger, .. } = *self;
+        let EventKind::Delivered { from, detail: message } = &trigger.what else {
+            return Vec::new();
+        };
+        let Some(reaction) = session.reaction(trigger.id) else { return Vec::new() };
+
+        let carried = cause(trigger).and_then(|sent| session.carried_name(sent));
+        let arrival = Arrival {
+            receiver: node,
+            from: *from,
+            name: message_label::name(message),
+            carried: carried.as_deref(),
+            terms,
+            values,
+        };
+        let names = Names::of(session.scenario());
+        let text = names.sentence(&arrival.sentence(reaction));
+
+        match self.decisions().next_back() {
+            Some(decision) => {
+                self.reaction_and_decision(reaction, text, self.describe_decision(decision, &names))
+            }
+            None => self.reaction_and_actions(reaction, text),
+        }
+    }
+
+    /// Combines `text`, the sentence for a reaction, with that for the decision that followed.
+    fn reaction_and_decision(
+        &self,
+        reaction: Reaction,
+        text: String,
+        decision: String,
+    ) -> Vec<String> {
+        if matches!(reaction, Reaction::Refuses { .. }) {
+            // Both sentences describe the same rejection of a stale primary, so do not join them.
+            return vec![text, decision];
+        }
+        if let Some(result) = self.result_of(reaction) {
+            return vec![format!("{decision} It {result}."), decision];
+        }
+        if matches!(reaction, Reaction::Counts { .. }) {
+            // The reaction only counts replies towards a quorum. The screen shows that count, so
+            // give just the decision that results from it.
+            return vec![decision];
+        }
+        vec![format!("{text} {decision}"), decision, text]
+    }
+
+    /// Combines `text`, the sentence for a reaction, with what else the node did.
+    fn reaction_and_actions(&self, reaction: Reaction, text: String) -> Vec<String> {
+        let node = self.node;
+        if matches!(reaction, Reaction::Refuses { .. }) {
+            return vec![text];
+        }
+        if let Some(ExplainedAction { reason, action }) = self.explained_action(reaction) {
+            return vec![
+                format!("{text} {reason}, so it {action}."),
+                format!("{text} It {action}."),
+                format!("{node} {action}."),
+            ];
+        }
+
+        let result = self.result_of(reaction);
+        let sent = if reaction.implies_its_message() { None } else { self.sent_messages() };
+        let actions: Vec<String> = [result.clone(), sent].into_iter().flatten().collect();
+
+        let mut alternatives: Vec<String> =
+            ever_shorter_lists(&actions).map(|list| format!("{text} It {list}.")).collect();
+        if let Some(result) = result {
+            alternatives.push(format!("{node} {result}."));
+        }
+        alternatives.push(text);
+        alternatives
+    }
+
+    /// Describes the main result of a reaction, such as `becomes leader in term 3`.
+    fn result_of(&self, reaction: Reaction) -> Option<String> {
+        let results: Vec<&Record> =
+            self.effects.iter().copied().filter(|effect| is_result(effect, reaction)).collect();
+        self.main_event(&results)
+    }
+
+    /// Finds the last commit or suspicion whose reason the sentence for `reaction` leaves out, such
+    /// as a commit index that the message carried.
+    fn explained_action(&self, reaction: Reaction) -> Option<ExplainedAction> {
+        for &effect in self.effects.iter().rev() {
+            if let Some(reason) = self.reason_in_message(effect, reaction) {
+                return Some(ExplainedAction { reason, action: self.main_event(&[effect])? });
+            }
+        }
+        None
+    }
+
+    /// Says what in the message led to a commit or a suspicion, if `effect` is one.
+    fn reason_in_message(&self, effect: &Record, reaction: Reaction) -> Option<String> {
+        let EventKind::Delivered { detail: message, .. } = &self.trigger.what else { return None };
+        let EventKind::Noted(event) = &effect.what else { return None };
+        match event {
+            ProtocolEvent::Decided { .. } if matches!(reaction, Reaction::NotesMatch { .. }) => {
+                Some("That makes a majority".to_owned())
+            }
+            ProtocolEvent::Decided { .. } => {
+                let index = MessageFacts::of(message, None).commit_index?;
+                Some(format!("The message has commit index {index}"))
+            }
+            ProtocolEvent::Suspects(peer) | ProtocolEvent::Buries(peer) => {
+                let piggybacked = self.session.cargo(cause(self.trigger)?)?;
+                let is_about_health = matches!(piggybacked.first, Name::Health(..));
+                is_about_health.then(|| format!("The message carries news of {peer}"))
+            }
+            _ => None,
+        }
+    }
+
+    fn decisions(&self) -> impl DoubleEndedIterator<Item = DecisionKind> {
+        self.effects
+            .iter()
+            .filter_map(|effect| effect.decision())
+            .map(|(_, decision)| decision.kind)
+    }
+
+    fn describe_decision(&self, decision: DecisionKind, names: &Names) -> String {
+        names.sentence(&decisions::sentence(self.node, decision, self.terms, self.values))
+    }
+
+    /// Describes the most important protocol event among `records`, as a phrase that follows the
+    /// node's name.
+    fn main_event(&self, records: &[&Record]) -> Option<String> {
+        let Step { node, terms, .. } = *self;
+        let ranked = records.iter().filter_map(|&record| Some((rank(node, record)?, record)));
+        // Of equally ranked events take the last, because a second change of role supersedes the
+        // first.
+        let (_, record) = ranked.rev().min_by_key(|(rank, _)| *rank)?;
+
+        if let EventKind::Noted(ProtocolEvent::Role { role, epoch }) = record.what {
+            return Some(format!("becomes {}{}", terms.role(role), terms.within(epoch)));
+        }
+        // Remove the node's name. An event whose sentence starts otherwise yields no phrase.
+        let sentence = trace_record::describe(record, terms);
+        sentence.strip_prefix(&format!("{node} ")).map(str::to_owned)
+    }
+
+    /// Describes the first kind of message that the node sent, as a phrase that follows its name.
+    fn sent_messages(&self) -> Option<String> {
+        let sent = self.effects.iter().filter_map(|effect| match &effect.what {
+            EventKind::Sent { to, detail: message } => Some((*to, message)),
+            _ => None,
+        });
+        let (_, first) = sent.clone().next()?;
+        let name = message_label::name(first);
+
+        let same_kind = sent.filter(|(_, message)| message_label::name(message) == name);
+        let mut addresses: Vec<Address> = same_kind.map(|(to, _)| to).collect();
+        addresses.dedup();
+        let recipients = fault_descriptions::names(&addresses, NAMES_MAX);
+
+        Some(match first.answers() {
+            Some(Outcome::Redirect(Some(other))) => format!("redirects {recipients} to {other}"),
+            Some(_) => {
+                let response = message_label::both_names(first, None, self.values).full;
+                format!("responds \"{response}\" to {recipients}")
+            }
+            None if name.contains(' ') => format!("sends \"{name}\" to {recipients}"),
+            None => format!("sends {name} to {recipients}"),
+        })
+    }
+}
+
+/// Returns the record that the node of `record` was handling when it wrote it, or else `record`.
 fn trigger<'a>(session: &'a Session, record: &'a Record) -> &'a Record {
     let is_effect = matches!(
         record.what,
         EventKind::Noted(_) | EventKind::Sent { .. } | EventKind::Saved { .. } | EventKind::Call(_)
     );
-    let own = cause(record).filter(|_| is_effect).and_then(|id| session.record(id));
-    own.filter(|it| (it.who, it.at) == (record.who, record.at)).unwrap_or(record)
+    if is_effect
+        && let Some(parent) = cause(record).and_then(|id| session.record(id))
+        && parent.who == record.who
+        && parent.at == record.at
+    {
+        return parent;
+    }
+    record
 }
 
-/// Returns how much an event says about a protocol. The lowest rank is told first.
-fn rank(who: Address, event: &ProtocolEvent) -> Option<u8> {
+/// Lists what a node did in handling `trigger`.
+pub(super) fn effects<'a>(session: &'a Session, trigger: &Record) -> Vec<&'a Record> {
+    (trigger.id.0 + 1..session.next_record().0)
+        .take(EFFECTS_MAX)
+        .map_while(|id| session.record(EventId(id)))
+        .take_while(|record| record.at.since(trigger.at) <= SEND_DELAY_MAX)
+        .filter(|record| is_effect_of(record, trigger))
+        .collect()
+}
+
+fn is_effect_of(record: &Record, trigger: &Record) -> bool {
+    if record.who != trigger.who || cause(record) != Some(trigger.id) {
+        return false;
+    }
+    match record.what {
+        // A message may have waited for the disk.
+        EventKind::Sent { .. } => true,
+        EventKind::Fired { .. } => false,
+        _ => record.at == trigger.at,
+    }
+}
+
+fn cause(record: &Record) -> Option<EventId> {
+    record.because.first().map(|cause| cause.id())
+}
+
+/// Ranks a protocol event at `node`, with 0 for the most important. Returns `None` for a record
+/// that is not worth mentioning.
+fn rank(node: Address, record: &Record) -> Option<u8> {
+    let EventKind::Noted(event) = &record.what else { return None };
     match event {
-        ProtocolEvent::Voted { candidate, .. } if *candidate == who => None,
+        ProtocolEvent::Voted { candidate, .. } if *candidate == node => None,
         ProtocolEvent::Restored(_) | ProtocolEvent::Found(_) | ProtocolEvent::Other(..) => None,
         ProtocolEvent::Voted { .. } => Some(0),
         ProtocolEvent::Suspects(_) | ProtocolEvent::Trusts(_) => Some(2),
@@ -49,227 +364,79 @@ fn rank(who: Address, event: &ProtocolEvent) -> Option<u8> {
     }
 }
 
-/// Describes the main thing that a handler did, as a phrase that follows the node's name.
-fn deed(who: Address, effects: &[&Record], terms: &Terminology) -> Option<String> {
-    let events = effects.iter().filter_map(|record| match &record.what {
-        EventKind::Noted(event) => Some((rank(who, event)?, *record, event)),
-        _ => None,
-    });
-    // Of two changes of role, the later one holds.
-    let (_, record, event) = events.rev().min_by_key(|(rank, ..)| *rank)?;
-    if let ProtocolEvent::Role { role, epoch } = event {
-        return Some(format!("becomes {}{}", terms.role(*role), terms.within(*epoch)));
-    }
-    let sentence = trace_record::sentence(record, terms, Tense::Present);
-    sentence.strip_prefix(&format!("{who} ")).map(str::to_owned)
-}
-
-/// Describes the first kind of message that a handler sent.
-fn sending(effects: &[&Record], values: &ValueNames) -> Option<String> {
-    let sent = effects.iter().filter_map(|record| match &record.what {
-        EventKind::Sent { to, detail } => Some((*to, detail)),
-        _ => None,
-    });
-    let (_, first) = sent.clone().next()?;
-    let name = message_label::name(first);
-    let alike = sent.filter(|it| message_label::name(it.1) == name);
-    let mut recipients: Vec<Address> = alike.map(|it| it.0).collect();
-    recipients.dedup();
-    let recipients = fault_descriptions::names(&recipients, NAMES_MAX);
-    Some(match first.answers() {
-        Some(Outcome::Redirect(Some(other))) => format!("redirects {recipients} to {other}"),
-        Some(_) => {
-            let [response, _] = message_label::both_names(first, None, values);
-            format!("responds \"{response}\" to {recipients}")
-        }
-        None if name.contains(' ') => format!("sends \"{name}\" to {recipients}"),
-        None => format!("sends {name} to {recipients}"),
-    })
-}
-
-/// Lists what a node did in handling `trigger`.
-pub(super) fn effects<'a>(session: &'a Session, trigger: &Record) -> Vec<&'a Record> {
-    let later = (trigger.id.0 + 1..session.next_record().0).take(EFFECTS_MAX);
-    let later = later.map_while(|id| session.record(EventId(id)));
-    let is_effect = |it: &&Record| {
-        let is_at_once = it.at == trigger.at && !matches!(it.what, EventKind::Fired { .. });
-        it.who == trigger.who
-            && cause(it) == Some(trigger.id)
-            && (is_at_once || matches!(it.what, EventKind::Sent { .. }))
-    };
-    later.take_while(|it| it.at.since(trigger.at) <= SEND_DELAY_MAX).filter(is_effect).collect()
-}
-
-/// Returns a result for which neither a message's name nor the reaction to it accounts, after its reason.
-fn unseen_reason<'a>(
-    session: &Session,
-    arrival: &Record,
-    reaction: Reaction,
-    effects: &[&'a Record],
-) -> Option<(String, &'a Record)> {
-    let EventKind::Delivered { detail, .. } = &arrival.what else { return None };
-    let reason = |result: &Record| match result.what {
-        EventKind::Noted(ProtocolEvent::Decided { .. }) => match reaction {
-            Reaction::NotesMatch { .. } => Some("That makes a majority".to_owned()),
-            _ => Some(format!(
-                "The message has commit index {}",
-                MessageFacts::of(detail, None).commit_index?
-            )),
-        },
-        EventKind::Noted(ProtocolEvent::Suspects(node) | ProtocolEvent::Buries(node)) => {
-            matches!(session.cargo(cause(arrival)?)?.first, Name::Health(..))
-                .then(|| format!("The message carries news of {node}"))
-        }
-        _ => None,
-    };
-    effects.iter().rev().find_map(|it| Some((reason(it)?, *it)))
-}
-
-/// Says what the receiver of a message did with it, as its handler has reported.
-fn reacting(
-    session: &Session,
-    arrival: &Record,
-    effects: &[&Record],
-    values: &ValueNames,
-) -> Vec<String> {
-    let (Some(who), EventKind::Delivered { from, detail }, Some(reaction)) =
-        (arrival.who, &arrival.what, session.reaction(arrival.id))
-    else {
-        return Vec::new();
-    };
-    let (terms, names) =
-        (&session.scenario().protocol.entry().words, Names::of(session.scenario()));
-    let carried = cause(arrival).and_then(|sent| session.carried_name(sent));
-    let name = message_label::name(detail);
-    let message = Arrival { who, from: *from, name, carried: carried.as_deref(), terms, values };
-    let own = names.sentence(&message.sentence(reaction));
-    let decided = effects.iter().filter_map(|it| it.decision()).next_back();
-    let decided =
-        decided.map(|(_, it)| names.sentence(&decisions::sentence(who, it.kind, terms, values)));
-
-    let is_result = |it: &&&Record| match it.what {
-        EventKind::Noted(ProtocolEvent::Role { role, .. }) => role.is_alone(),
-        EventKind::Noted(ProtocolEvent::Decided { .. }) => {
-            !matches!(reaction, Reaction::Learns { .. })
-        }
-        EventKind::Noted(ProtocolEvent::Prepared { .. } | ProtocolEvent::Trusts(_)) => true,
+/// Returns whether an effect is a result that is worth adding to the sentence for `reaction`.
+fn is_result(effect: &Record, reaction: Reaction) -> bool {
+    let EventKind::Noted(event) = &effect.what else { return false };
+    match event {
+        // The node becomes leader or primary.
+        ProtocolEvent::Role { role, .. } => role.is_alone(),
+        // The sentence for `Learns` already says that the value is chosen.
+        ProtocolEvent::Decided { .. } => !matches!(reaction, Reaction::Learns { .. }),
+        ProtocolEvent::Prepared { .. } | ProtocolEvent::Trusts(_) => true,
         _ => false,
-    };
-    let results: Vec<&Record> = effects.iter().filter(is_result).copied().collect();
-    let sends = sending(effects, values).filter(|_| !reaction.implies_its_message());
-    let deeds: Vec<String> = deed(who, &results, terms).into_iter().chain(sends).collect();
-    let then = |count: usize| format!("It {}.", english::list(&deeds[..count], "and"));
-    match decided {
-        _ if matches!(reaction, Reaction::Refuses { .. }) => {
-            [own].into_iter().chain(decided).collect()
-        }
-        // The count is on the screen, and the decision says its result.
-        Some(decided) if matches!(reaction, Reaction::Counts { .. }) && results.is_empty() => {
-            vec![decided]
-        }
-        Some(decided) if results.is_empty() => vec![format!("{own} {decided}"), decided, own],
-        Some(decided) => vec![format!("{decided} {}", then(1)), decided],
-        None if let Some((reason, result)) = unseen_reason(session, arrival, reaction, effects)
-            && let Some(deed) = deed(who, &[result], terms) =>
-        {
-            vec![
-                format!("{own} {reason}, so it {deed}."),
-                format!("{own} It {deed}."),
-                format!("{who} {deed}."),
-            ]
-        }
-        None => {
-            let whole = (1..=deeds.len()).rev().map(|count| format!("{own} {}", then(count)));
-            let result = deed(who, &results, terms).map(|deed| format!("{who} {deed}."));
-            whole.chain(result).chain([own.clone()]).collect()
-        }
     }
+}
+
+/// Lists fewer and fewer of `actions`: `a and b`, and then `a`.
+fn ever_shorter_lists(actions: &[String]) -> impl Iterator<Item = String> {
+    (1..=actions.len()).rev().map(|count| english::list(&actions[..count], "and"))
 }
 
 /// Describes an event that is complete in itself, such as a fault or the end of a request.
-pub(super) fn describe_alone(session: &Session, record: &Record, terms: &Terminology) -> String {
-    let fault = |id| {
-        let (fault, stage) = session.faults().into_iter().find(|(it, _)| it.id == id)?;
-        Some(format!("{id}: {}", fault_descriptions::describe_with_status(session, &fault, stage)))
-    };
-    let own = match record.what {
-        EventKind::Injected(id) | EventKind::Pulled { fault: id, .. } => fault(id),
-        EventKind::Client(ClientReport::GaveUp { call, op }) => {
-            Some(format!("{} gives up on its request ({op})", call.client))
+fn describe_alone(session: &Session, record: &Record) -> String {
+    let special = match &record.what {
+        EventKind::Injected(id) | EventKind::Pulled { fault: id, .. } => {
+            describe_fault(session, *id)
         }
-        EventKind::Client(ClientReport::Returned {
-            call,
-            op,
-            outcome: Outcome::Busy | Outcome::Refused,
-        }) => Some(format!("{} learns that its request ({op}) was rejected", call.client)),
-        EventKind::Client(ClientReport::Returned { call, op, .. }) => {
-            let own = session.milestones().rev().skip_while(|it| it.record > record.id);
-            let verdict =
-                own.take_while(|it| it.record == record.id).find_map(|it| match it.what {
-                    MilestoneEvent::Found(property, ..) => {
-                        Some(display_names::for_property(property))
-                    }
-                    _ => None,
-                });
-            let verdict = verdict.map(|it| format!(": {}", it.violation)).unwrap_or_default();
-            Some(format!("{} gets a response ({op}){verdict}", call.client))
-        }
+        EventKind::Client(report) => describe_request_end(session, record.id, report),
         _ => None,
     };
-    own.unwrap_or_else(|| trace_record::sentence(record, terms, Tense::Present))
+    let text = special.unwrap_or_else(|| trace_record::describe(record, terminology(session)));
+    format!("{text}.")
 }
 
-/// Describes the step in which `record` was written. Returns alternatives, the longest first.
-pub(crate) fn narrate(session: &Session, record: &Record) -> Vec<String> {
-    let values = ValueNames::of_run(session);
-    alternatives(session, record, &values).iter().map(|it| values.rename(it)).collect()
+fn describe_fault(session: &Session, id: FaultId) -> Option<String> {
+    let (fault, status) = session.faults().into_iter().find(|(fault, _)| fault.id == id)?;
+    Some(format!("{id}: {}", fault_descriptions::describe_with_status(session, &fault, status)))
 }
 
-fn alternatives(session: &Session, record: &Record, values: &ValueNames) -> Vec<String> {
-    let (terms, trigger) = (&session.scenario().protocol.entry().words, trigger(session, record));
-    let mut effects = effects(session, trigger);
-    effects.extend(matches!(trigger.what, EventKind::Noted(_)).then_some(trigger));
-    let alone = || vec![format!("{}.", describe_alone(session, record, terms))];
-    let Some(who) = trigger.who else { return alone() };
-    let reacted = reacting(session, trigger, &effects, values);
-    let has_services = session.scenario().services().is_some();
-    let opening = match &trigger.what {
-        EventKind::Fired { timer: WORK_TIMER } if has_services => {
-            Some(format!("{who} finishes its own work on a request"))
+/// Says how a request ended, if `report` is the end of one. `id` is the report's record.
+fn describe_request_end(session: &Session, id: EventId, report: &ClientReport) -> Option<String> {
+    Some(match report {
+        ClientReport::GaveUp { call, op } => {
+            format!("{} gives up on its request ({op})", call.client)
         }
-        EventKind::Delivered { from, detail } if has_services && detail.asks().is_some() => {
-            Some(format!("{who} receives a request from {from}"))
+        ClientReport::Returned { call, op, outcome: Outcome::Busy | Outcome::Refused } => {
+            format!("{} learns that its request ({op}) was rejected", call.client)
         }
-        EventKind::Fired { timer } => Some(format!("{who}'s {} expires", timer_title(timer))),
-        EventKind::Delivered { from, detail } if (session.facts().is_granted_vote)(detail) => {
-            Some(format!("{who} receives the vote of {from}"))
+        ClientReport::Returned { call, op, .. } => {
+            let response = format!("{} gets a response ({op})", call.client);
+            match violation_at(session, id) {
+                Some(violation) => format!("{response}: {violation}"),
+                None => response,
+            }
         }
-        EventKind::Delivered { from, detail } => {
-            let request = detail.asks().map(|op| format!("a request ({op})"));
-            let name = request.as_deref().unwrap_or(message_label::noun(detail));
-            Some(format!("{who} receives {name} from {from}"))
-        }
-        _ => None,
-    };
-    let deeds: Vec<String> =
-        deed(who, &effects, terms).into_iter().chain(sending(&effects, values)).collect();
-    // A decision has its reason, which says more than the event that prompted it.
-    let mut decisions = effects.iter().filter_map(|it| it.decision());
-    let decided = decisions.rfind(|(_, it)| !it.kind.is_routine() || deeds.len() < 2);
-    let decided = decided.map(|(who, it)| {
-        Names::of(session.scenario()).sentence(&decisions::sentence(who, it.kind, terms, values))
-    });
-    let told = (1..=deeds.len()).rev().map(|count| english::list(&deeds[..count], "and"));
-    let short = deeds.first().map(|deed| format!("{who} {deed}."));
-    let others = match opening {
-        Some(opening) => {
-            let full = told.map(|deeds| format!("{opening}; it {deeds}."));
-            full.chain(short).chain([format!("{opening}.")]).collect()
-        }
-        None if deeds.is_empty() || matches!(record.what, EventKind::Life(_)) => alone(),
-        None => told.map(|deeds| format!("{who} {deeds}.")).collect(),
-    };
-    reacted.into_iter().chain(decided).chain(others).collect()
+        _ => return None,
+    })
+}
+
+/// Names the violation that an oracle found at a record, if any: `stale read`.
+fn violation_at(session: &Session, id: EventId) -> Option<&'static str> {
+    session
+        .milestones()
+        .rev()
+        .skip_while(|milestone| milestone.record > id)
+        .take_while(|milestone| milestone.record == id)
+        .find_map(|milestone| match milestone.what {
+            MilestoneEvent::Found(property, ..) => {
+                Some(display_names::for_property(property).violation)
+            }
+            _ => None,
+        })
+}
+
+fn terminology(session: &Session) -> &Terminology {
+    &session.scenario().protocol.entry().words
 }
 
 #[cfg(test)]

@@ -1,112 +1,41 @@
-//! The sentence for what a node does with a message.
+//! Says what a node does with a message: "n2 appends entry 7 from n1".
+//!
+//! A protocol's handler reports this as a `Reaction`, and this module has the sentence for each. An
+//! *epoch* is the protocol's term, ballot or view.
 
 use std::cmp::Ordering;
 
 use super::decisions;
 use super::values::ValueNames;
 use crate::english;
-use crate::sim::{Address, Counted, Reaction, Reason, Terminology, Until};
+use crate::sim::{AcceptedValue, Address, Counted, Reaction, Reason, Terminology, Until};
 
 /// A message at its receiver.
 pub(crate) struct Arrival<'a> {
-    pub who: Address,
+    pub receiver: Address,
     pub from: Address,
-    /// Its name: `Accept`, `vote granted`.
+    /// The message's name: `Accept`, `vote granted`.
     pub name: &'a str,
-    /// The value, request or block that it carries.
+    /// The value, request or block that the message carries.
     pub carried: Option<&'a str>,
     pub terms: &'a Terminology,
     pub values: &'a ValueNames,
 }
 
-const fn plural(what: Counted) -> &'static str {
-    match what {
-        Counted::Votes => "votes",
-        Counted::Promises => "promises",
-        Counted::Acceptances => "acceptances",
-        Counted::YesVotes => "yes votes",
-        Counted::Acks => "acks",
-        Counted::Replies => "replies",
-        Counted::Prepares => "matching prepares",
-        Counted::Commits => "matching commits",
-        Counted::Prevotes => "prevotes",
-        Counted::Precommits => "precommits",
-        Counted::Checkpoints => "matching checkpoints",
-        Counted::ViewChanges => "ViewChange messages",
-        Counted::NewViews => "NewView messages",
-        Counted::Timeouts => "Timeout messages",
-    }
-}
-
 impl Arrival<'_> {
-    fn reason(&self, reason: Reason) -> String {
-        let Arrival { who, from, terms, .. } = *self;
-        let fixed = match reason {
-            Reason::OldEpoch { theirs, own } => {
-                return format!(
-                    "it belongs to {}, and {who} has reached {}",
-                    terms.epoch(theirs),
-                    terms.epoch(own)
-                );
-            }
-            Reason::NoLonger(role) => return format!("it is no longer the {}", terms.role(role)),
-            Reason::Invalid => {
-                return format!("{from} may not send that, or its proof is not valid");
-            }
-            Reason::Superseded => "it follows a later coordinator",
-            Reason::ViewBegun => "that view has begun already",
-            Reason::NotWaiting => "it is not waiting for one any more",
-            Reason::HasQuorum => "it has had enough of them already",
-            Reason::Known => "it tells it nothing new",
-            Reason::TooLate => "its deadline has passed",
-            Reason::OutOfRange => "it is outside the part of the log that it works on",
-            Reason::Unknown => "it does not have what the message is about",
-            Reason::Conflicts => "it has a different one from the same round",
-            Reason::InProgress => "it is working on that request already",
-            Reason::Full => "it has too many open requests",
-            Reason::Undecided => "it does not know the outcome",
-            Reason::Recovering => "it has restarted since this began",
-        };
-        fixed.to_owned()
-    }
-
-    fn count(&self, what: Counted, have: u16, needed: u16) -> String {
-        let Arrival { who, from, .. } = *self;
-        let has_subject = !matches!(
-            what,
-            Counted::Promises
-                | Counted::Replies
-                | Counted::ViewChanges
-                | Counted::NewViews
-                | Counted::Timeouts
-        );
-        let subject = self.carried.filter(|_| has_subject).map(|it| format!(" for {it}"));
-        let counted = format!("{}{}", plural(what), subject.unwrap_or_default());
-        match have.cmp(&needed) {
-            Ordering::Less => {
-                format!("with {from}, {who} has {have} of the {needed} {counted} that it needs")
-            }
-            Ordering::Equal if needed > 1 => {
-                format!("with {from}, {who} has the {needed} {counted} that it needs")
-            }
-            Ordering::Equal => format!("{from} is the only node that {who} needs to hear from"),
-            Ordering::Greater => {
-                format!("with {from}, {who} has {have} {counted}, of which it needed {needed}")
-            }
-        }
-    }
-
     /// Says what the receiver does, without a capital or a full stop.
     #[expect(clippy::too_many_lines, reason = "one sentence for each reaction")]
     pub fn sentence(&self, reaction: Reaction) -> String {
         use Reaction as R;
-        let Arrival { who, from, name, terms, values, .. } = *self;
-        let it = |otherwise: &str| self.carried.unwrap_or(otherwise).to_owned();
-        let outcome = |commit: bool| if commit { "committed" } else { "aborted" };
-        let deed = match reaction {
-            R::Counts { what, have, needed } => return self.count(what, have, needed),
+        let Arrival { receiver, from, name, terms, values, .. } = *self;
+        let carried_or = |default| self.carried.unwrap_or(default);
+
+        let action = match reaction {
+            R::Counts { counted: what, have, needed } => {
+                return self.quorum_progress(what, have, needed);
+            }
             R::Ignores(why) => format!("ignores the \"{name}\" of {from}: {}", self.reason(why)),
-            R::Keeps(Until::ItGetsThere) => {
+            R::Keeps(Until::CaughtUp) => {
                 format!("is behind {from}, so it cannot use the \"{name}\" yet")
             }
             R::Keeps(Until::Ordered) => {
@@ -154,29 +83,30 @@ impl Arrival<'_> {
                 format!("learns that the log of {from} differs, so it goes back to entry {next}")
             }
             R::Orders { index } => {
-                format!("puts {} at position {index} of its log", it("the request"))
+                format!("puts {} at position {index} of its log", carried_or("the request"))
             }
             R::OrdersAgain { index, earlier, is_applied_once } => format!(
                 "has {} at position {earlier} already, and puts it at {index} too{}",
-                it("the request"),
+                carried_or("the request"),
                 if is_applied_once { ", but will apply it once" } else { "" }
             ),
-            R::Refuses { theirs, own } => format!(
-                "has seen epoch {own}, so it refuses the \"{name}\" of {from} from epoch {theirs}"
+            R::Refuses { message_epoch: stale, node_epoch: current } => format!(
+                "has seen epoch {current}, so it refuses the \"{name}\" of {from} from epoch {stale}"
             ),
             R::ComparesTimestamps { held, is_newer, is_tie } => {
-                let (held, new) = (values.name(held), it("the new value"));
-                let deed = if is_newer {
-                    format!("replaces {held} with {new}")
+                let stored = values.name(held);
+                let new = carried_or("the new value");
+                let action = if is_newer {
+                    format!("replaces {stored} with {new}")
                 } else {
-                    format!("ignores {new} and keeps {held}")
+                    format!("ignores {new} and keeps {stored}")
                 };
                 let why = if is_tie {
                     ": their timestamps tie, and the higher node number wins"
                 } else {
                     ", which has the higher timestamp"
                 };
-                format!("{deed}{why}")
+                format!("{action}{why}")
             }
             R::ConfirmsLeadership => {
                 "checks that it still leads before it answers the read".to_owned()
@@ -186,20 +116,22 @@ impl Arrival<'_> {
             R::Promises { ballot, accepted: None } => {
                 format!("promises to refuse ballots below {ballot}, and has accepted nothing yet")
             }
-            R::Promises { ballot, accepted: Some((value, since)) } => format!(
-                "promises to refuse ballots below {ballot}, and reports that it accepted {} in ballot {since}",
-                values.name(value)
-            ),
+            R::Promises { ballot, accepted: Some(AcceptedValue { value, ballot: since }) } => {
+                format!(
+                    "promises to refuse ballots below {ballot}, and reports that it accepted {} in ballot {since}",
+                    values.name(value)
+                )
+            }
             R::PromisesSlots { ballot, reported } => format!(
                 "promises to refuse ballots below {ballot}, and reports {}",
                 english::count(reported, "accepted slot")
             ),
             R::Accepts { ballot, slot } => {
-                let slot = slot.map(|it| format!(" for slot {it}")).unwrap_or_default();
-                format!("accepts {}{slot} in ballot {ballot}", it("the value"))
+                let slot = slot.map(|slot| format!(" for slot {slot}")).unwrap_or_default();
+                format!("accepts {}{slot} in ballot {ballot}", carried_or("the value"))
             }
             R::Learns { slot: None } => {
-                format!("learns from {from} that {} is chosen", it("a value"))
+                format!("learns from {from} that {} is chosen", carried_or("a value"))
             }
             R::Learns { slot: Some(slot) } => {
                 format!("learns from {from} that slot {slot} is chosen")
@@ -208,7 +140,9 @@ impl Arrival<'_> {
                 format!("finds no value for slot {slot} in its promises, so it proposes a no-op")
             }
 
-            R::BeginsTransaction => format!("begins a transaction for {}", it("the request")),
+            R::BeginsTransaction => {
+                format!("begins a transaction for {}", carried_or("the request"))
+            }
             R::VotesYes => {
                 "locks the key and votes yes, so it may no longer decide alone".to_owned()
             }
@@ -228,7 +162,8 @@ impl Arrival<'_> {
                 "is not in doubt about this transaction, so nothing changes".to_owned()
             }
             R::TellsOutcome(Some(commit)) => {
-                format!("tells {from} that the transaction is {}", outcome(commit))
+                let outcome = if commit { "committed" } else { "aborted" };
+                format!("tells {from} that the transaction is {outcome}")
             }
             R::TellsOutcome(None) => {
                 format!("tells {from} that it does not know the outcome either")
@@ -253,11 +188,13 @@ impl Arrival<'_> {
             }
             R::NotesDenial { steps_down: false } => "does not get the lease".to_owned(),
             R::Fences { epoch } => format!("follows {from} in epoch {epoch}, and reports its data"),
-            R::Stores { is_newer: true } => format!("stores {} from {from}", it("the data")),
+            R::Stores { is_newer: true } => {
+                format!("stores {} from {from}", carried_or("the data"))
+            }
             R::Stores { is_newer: false } => {
                 format!("keeps its own data, as that of {from} is no newer")
             }
-            R::Replicates => format!("stores {}", it("the write")),
+            R::Replicates => format!("stores {}", carried_or("the write")),
             R::ConfirmsPrimary => format!("confirms that it takes {from} for the primary"),
 
             R::AsksReplicas => {
@@ -280,12 +217,12 @@ impl Arrival<'_> {
                 format!("learns that its rumour was news to {from}")
             }
 
-            R::AcceptsProposal => format!(
-                "gets {} from {from}",
-                self.carried.map_or("a proposal".to_owned(), |it| format!("the proposal {it}"))
-            ),
+            R::AcceptsProposal => match self.carried {
+                Some(proposal) => format!("gets the proposal {proposal} from {from}"),
+                None => format!("gets a proposal from {from}"),
+            },
             R::AcceptsCertificate => {
-                format!("gets proof that a quorum has voted for {}", it("the block"))
+                format!("gets proof that a quorum has voted for {}", carried_or("the block"))
             }
             R::ChecksEvidence => {
                 format!("compares the votes that {from} has sent with those that it has")
@@ -301,14 +238,14 @@ impl Arrival<'_> {
             R::GivesOrder => format!("turns the request of {from} into an order"),
             R::NotesOrder { relays: false, tally: Some(tally) } => format!(
                 "hears \"{}\" from {from}, and now has {}",
-                it("the order"),
+                carried_or("the order"),
                 decisions::orders(tally)
             ),
             R::NotesOrder { relays: true, .. } => {
-                format!("notes \"{}\" from {from}, and passes it on", it("the order"))
+                format!("notes \"{}\" from {from}, and passes it on", carried_or("the order"))
             }
             R::NotesOrder { relays: false, .. } => {
-                format!("notes that {from} reports \"{}\"", it("the order"))
+                format!("notes that {from} reports \"{}\"", carried_or("the order"))
             }
 
             R::AnswersPing => format!("answers the ping of {from}"),
@@ -322,6 +259,93 @@ impl Arrival<'_> {
             }
             R::NotesHeartbeat => format!("notes when the heartbeat of {from} arrived"),
         };
-        format!("{who} {deed}")
+        format!("{receiver} {action}")
+    }
+
+    /// Says why the receiver ignores the message.
+    fn reason(&self, reason: Reason) -> String {
+        let Arrival { receiver, from, terms, .. } = *self;
+        let text = match reason {
+            Reason::OldEpoch { message_epoch: stale, node_epoch: current } => {
+                return format!(
+                    "it belongs to {}, and {receiver} has reached {}",
+                    terms.epoch(stale),
+                    terms.epoch(current)
+                );
+            }
+            Reason::NoLonger(role) => return format!("it is no longer the {}", terms.role(role)),
+            Reason::Invalid => {
+                return format!("{from} may not send that, or its proof is not valid");
+            }
+            Reason::Superseded => "it follows a later coordinator",
+            Reason::ViewBegun => "that view has begun already",
+            Reason::NotWaiting => "it is not waiting for one any more",
+            Reason::HasQuorum => "it has had enough of them already",
+            Reason::Known => "it tells it nothing new",
+            Reason::TooLate => "its deadline has passed",
+            Reason::OutOfRange => "it is outside the part of the log that it works on",
+            Reason::Unknown => "it does not have what the message is about",
+            Reason::Conflicts => "it has a different one from the same round",
+            Reason::InProgress => "it is working on that request already",
+            Reason::Full => "it has too many open requests",
+            Reason::Undecided => "it does not know the outcome",
+            Reason::Recovering => "it has restarted since this began",
+        };
+        text.to_owned()
+    }
+
+    /// Says how far the message brings the receiver towards a quorum.
+    fn quorum_progress(&self, kind: Counted, have: u16, needed: u16) -> String {
+        let Arrival { receiver, from, .. } = *self;
+        // Name the value only for messages that vote for one: "acceptances for A". A promise or a
+        // reply may carry a value without supporting it.
+        let is_for_value = !matches!(
+            kind,
+            Counted::Promises
+                | Counted::Replies
+                | Counted::ViewChanges
+                | Counted::NewViews
+                | Counted::Timeouts
+        );
+        let counted = match self.carried {
+            Some(value) if is_for_value => format!("{} for {value}", plural(kind)),
+            _ => plural(kind).to_owned(),
+        };
+
+        match have.cmp(&needed) {
+            Ordering::Less => {
+                format!(
+                    "with {from}, {receiver} has {have} of the {needed} {counted} that it needs"
+                )
+            }
+            Ordering::Equal if needed > 1 => {
+                format!("with {from}, {receiver} has the {needed} {counted} that it needs")
+            }
+            Ordering::Equal => {
+                format!("{from} is the only node that {receiver} needs to hear from")
+            }
+            Ordering::Greater => {
+                format!("with {from}, {receiver} has {have} {counted}, of which it needed {needed}")
+            }
+        }
+    }
+}
+
+const fn plural(kind: Counted) -> &'static str {
+    match kind {
+        Counted::Votes => "votes",
+        Counted::Promises => "promises",
+        Counted::Acceptances => "acceptances",
+        Counted::YesVotes => "yes votes",
+        Counted::Acks => "acks",
+        Counted::Replies => "replies",
+        Counted::Prepares => "matching prepares",
+        Counted::Commits => "matching commits",
+        Counted::Prevotes => "prevotes",
+        Counted::Precommits => "precommits",
+        Counted::Checkpoints => "matching checkpoints",
+        Counted::ViewChanges => "ViewChange messages",
+        Counted::NewViews => "NewView messages",
+        Counted::Timeouts => "Timeout messages",
     }
 }

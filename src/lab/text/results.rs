@@ -1,126 +1,185 @@
-//! Says the result of one action: its most telling step, and what the clients learned.
+//! Summarises what one action of the user has led to in manual mode: the most important step of a
+//! node, and what a client has learned.
+//!
+//! In *manual mode* the clock is stopped, and the user decides what happens to each message. The
+//! action's trace records are those from `since` on. A *step* is one call of a node's handler. Its
+//! *trigger* is the record that was handled, and its *effects* are the records that it wrote.
 
-use super::node_steps::{self};
+use super::node_steps;
 use super::values::ValueNames;
 use super::{message_label, trace_record};
 use crate::lab::{Names, Session};
 use crate::sim::{
-    ClientReport, EventId, EventKind, Op, Outcome, ProcessState, ProtocolEvent, Reaction, Record,
+    Address, ClientReport, EventId, EventKind, Op, Outcome, ProcessState, ProtocolEvent, Reaction,
+    Record,
 };
 
-/// The most records of an action that are read. Of a longer one, these are the last.
+/// The most records of an action that are read. If it has more, these are the last ones.
 const RECORDS_MAX: usize = 600;
 
 /// How much a step says about the action that led to it, least first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Weight {
+enum Importance {
+    /// A fault takes effect or is healed, or a setting changes.
     Fault,
+    /// A node ignores a message.
     Ignored,
+    /// A node handles a message or a timeout.
     Handled,
-    Lost,
-    /// The first node learns a result. Those that follow only repeat it.
+    MessageLost,
+    /// A node learns a result, such as a commit.
     Result,
+    /// A node makes a decision that is not routine.
     Decision,
-    Leads,
-    Life,
+    NewLeader,
+    /// A node crashes, pauses or runs again.
+    ProcessState,
 }
 
-fn weight(session: &Session, step: &Record) -> Option<Weight> {
-    let own = match step.what {
-        EventKind::Life(_) => return Some(Weight::Life),
-        EventKind::Withheld { .. } => return Some(Weight::Lost),
-        EventKind::Pulled { .. } | EventKind::Healed(_) | EventKind::Switched { .. } => {
-            return Some(Weight::Fault);
+/// Says what has happened since a record, in a sentence or two.
+pub(crate) fn result(session: &Session, since: EventId) -> Option<String> {
+    let values = ValueNames::of_run(session);
+    let step = main_step(session, since).and_then(|step| describe_step(session, step, since));
+    let request_end = describe_last_request_end(session, since, &values);
+
+    match (step, request_end) {
+        (Some(step), Some(request_end)) => Some(format!("{step} {request_end}")),
+        (Some(sentence), None) | (None, Some(sentence)) => Some(sentence),
+        (None, None) => {
+            // With no step and no finished request to report, mention a response's arrival.
+            records(session, since).find_map(|record| describe_response(session, record, &values))
         }
-        _ if step.who.is_none_or(|who| !who.is_node()) => return None,
-        EventKind::Delivered { .. } | EventKind::Fired { .. } => match session.reaction(step.id) {
-            Some(Reaction::Ignores(_)) => Some(Weight::Ignored),
-            _ => Some(Weight::Handled),
-        },
-        EventKind::Synced { .. } => None,
+    }
+}
+
+/// Returns the trigger of the most important step since a record.
+pub(crate) fn main_step(session: &Session, since: EventId) -> Option<&Record> {
+    let steps = records(session, since).filter_map(|step| Some((importance(session, step)?, step)));
+    let (_, step) = steps.max_by_key(|&(importance, step)| {
+        // Of equally important steps, take the last. But take the first node to learn a result,
+        // because those that follow only repeat it. Subtracting the id reverses the order.
+        let EventId(id) = step.id;
+        let tie_break = if importance == Importance::Result { u32::MAX - id } else { id };
+        (importance, tie_break)
+    })?;
+    Some(step)
+}
+
+/// Lists the action's records, newest first.
+fn records(session: &Session, since: EventId) -> impl Iterator<Item = &Record> {
+    session.newest_records().take_while(move |record| record.id >= since).take(RECORDS_MAX)
+}
+
+/// Rates the step that `trigger` begins. Returns `None` if there is no step worth describing.
+fn importance(session: &Session, trigger: &Record) -> Option<Importance> {
+    let is_at_node = trigger.who.is_some_and(Address::is_node);
+    let of_trigger = match trigger.what {
+        EventKind::Life(_) => return Some(Importance::ProcessState),
+        EventKind::Withheld { .. } => return Some(Importance::MessageLost),
+        EventKind::Pulled { .. } | EventKind::Healed(_) | EventKind::Switched { .. } => {
+            return Some(Importance::Fault);
+        }
+        EventKind::Delivered { .. } | EventKind::Fired { .. } if is_at_node => {
+            match session.reaction(trigger.id) {
+                Some(Reaction::Ignores(_)) => Some(Importance::Ignored),
+                _ => Some(Importance::Handled),
+            }
+        }
+        // A sync matters only through its effects.
+        EventKind::Synced { .. } if is_at_node => None,
         _ => return None,
     };
-    let of_effect = |it: &Record| match &it.what {
+
+    let effects = node_steps::effects(session, trigger);
+    let of_effects = effects.iter().filter_map(|effect| effect_importance(effect, trigger)).max();
+    of_trigger.max(of_effects)
+}
+
+/// Rates one effect of the step that `trigger` begins. Returns `None` for an ordinary effect.
+fn effect_importance(effect: &Record, trigger: &Record) -> Option<Importance> {
+    let is_after_sync = matches!(trigger.what, EventKind::Synced { .. });
+    match &effect.what {
+        // The node becomes leader or primary.
         EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
-            Some(Weight::Leads)
+            Some(Importance::NewLeader)
         }
         EventKind::Noted(ProtocolEvent::Decided { .. } | ProtocolEvent::Suspects(_)) => {
-            Some(Weight::Result)
+            Some(Importance::Result)
         }
-        // It is noted once it is on the disk, but the message that brought it says more.
-        EventKind::Noted(ProtocolEvent::TransactionEnded { .. }) if own.is_some() => {
-            Some(Weight::Result)
+        // The end of a transaction is recorded once it is on the disk, but the message that
+        // brought the outcome says more than the sync.
+        EventKind::Noted(ProtocolEvent::TransactionEnded { .. }) if !is_after_sync => {
+            Some(Importance::Result)
         }
-        _ => it.decision().filter(|it| !it.1.kind.is_routine()).map(|_| Weight::Decision),
-    };
-    node_steps::effects(session, step).into_iter().filter_map(of_effect).chain(own).max()
+        _ => {
+            let (_, decision) = effect.decision()?;
+            if decision.kind.is_routine() { None } else { Some(Importance::Decision) }
+        }
+    }
 }
 
-fn records(session: &Session, since: EventId) -> impl Iterator<Item = &Record> {
-    session.newest_records().take_while(move |it| it.id >= since).take(RECORDS_MAX)
-}
-
-/// Returns the most telling step since a record.
-pub(crate) fn main_step(session: &Session, since: EventId) -> Option<&Record> {
-    let steps = records(session, since).filter_map(|it| Some((weight(session, it)?, it)));
-    let order = |(weight, it): &(Weight, &Record)| {
-        (*weight, if *weight == Weight::Result { u32::MAX - it.id.0 } else { it.id.0 })
-    };
-    steps.max_by_key(order).map(|it| it.1)
-}
-
-fn tell_step(session: &Session, step: &Record, since: EventId) -> Option<String> {
-    let who = step.who.map(|it| it.to_string()).unwrap_or_default();
+fn describe_step(session: &Session, step: &Record, since: EventId) -> Option<String> {
+    let node = step.who.map(|node| node.to_string()).unwrap_or_default();
     match &step.what {
-        EventKind::Withheld { from, detail, why } => {
-            let (name, why) = (message_label::name(detail), trace_record::withheld(*why));
-            Some(format!("{who} does not get the \"{name}\" of {from}: {why}."))
+        EventKind::Withheld { from, detail: message, why } => {
+            let name = message_label::name(message);
+            let reason = trace_record::withheld(*why);
+            Some(format!("{node} does not get the \"{name}\" of {from}: {reason}."))
         }
+        // `Up` also ends a pause. Only a restart has a `Booted` record.
         EventKind::Life(ProcessState::Up)
-            if records(session, since).any(|it| it.what == EventKind::Booted) =>
+            if records(session, since).any(|record| record.what == EventKind::Booted) =>
         {
-            Some(format!("{who} restarts, and remembers only what is on its disk."))
+            Some(format!("{node} restarts, and remembers only what is on its disk."))
         }
         _ => node_steps::narrate(session, step).into_iter().next(),
     }
 }
 
-/// Says how a client's request ended, or else which response the client has just got.
-fn tell_client(record: &Record, values: &ValueNames) -> Option<String> {
-    let who = record.who.filter(|it| !it.is_node())?;
-    match &record.what {
-        EventKind::Client(ClientReport::Returned { op, outcome, .. }) => {
-            Some(match (op, outcome, message_label::value_read(*outcome)) {
-                (_, _, Some(value)) => format!("{who} reads {}", values.name(value)),
-                (_, Outcome::Read(None), _) => format!("{who} reads nothing"),
-                (Op::Write { value, .. }, Outcome::Written, _) => {
-                    format!("{who} is told that {} is written", values.name(*value))
-                }
-                _ => format!("{who} is told that its request has failed"),
-            })
+/// Says in a sentence how the action's last request ended. Returns `None` in a service graph.
+fn describe_last_request_end(
+    session: &Session,
+    since: EventId,
+    values: &ValueNames,
+) -> Option<String> {
+    if session.scenario().services().is_some() {
+        return None;
+    }
+    let clause = records(session, since).find_map(|record| describe_request_end(record, values))?;
+    Some(Names::of(session.scenario()).sentence(&clause))
+}
+
+/// Says how a client's request ended, if `record` is the end of one.
+fn describe_request_end(record: &Record, values: &ValueNames) -> Option<String> {
+    let client = record.who.filter(|address| !address.is_node())?;
+    let EventKind::Client(report) = &record.what else { return None };
+    let ending = match report {
+        ClientReport::Returned { op, outcome, .. } => describe_outcome(*op, *outcome, values),
+        ClientReport::GaveUp { .. } => "gives up on its request".to_owned(),
+        _ => return None,
+    };
+    Some(format!("{client} {ending}"))
+}
+
+/// Describes a request's outcome, as a phrase that follows the client's name.
+fn describe_outcome(op: Op, outcome: Outcome, values: &ValueNames) -> String {
+    if let Some(value) = message_label::value_read(outcome) {
+        return format!("reads {}", values.name(value));
+    }
+    match (op, outcome) {
+        (_, Outcome::Read(None)) => "reads nothing".to_owned(),
+        (Op::Write { value, .. }, Outcome::Written) => {
+            format!("is told that {} is written", values.name(value))
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => {
-            Some(format!("{who} gives up on its request"))
-        }
-        _ => None,
+        _ => "is told that its request has failed".to_owned(),
     }
 }
 
-/// Says what has happened since a record, in a sentence or two.
-pub(crate) fn result(session: &Session, since: EventId) -> Option<String> {
-    let (values, names) = (ValueNames::of_run(session), Names::of(session.scenario()));
-    let step = main_step(session, since).and_then(|step| tell_step(session, step, since));
-    let is_cluster = session.scenario().services().is_none();
-    let ended =
-        records(session, since).filter(|_| is_cluster).find_map(|it| tell_client(it, &values));
-    let told: Vec<String> = step.into_iter().chain(ended.map(|it| names.sentence(&it))).collect();
-    if !told.is_empty() {
-        return Some(told.join(" "));
-    }
-    records(session, since).find_map(|it| {
-        let EventKind::Delivered { from, detail } = &it.what else { return None };
-        let ([name, _], who) = (message_label::both_names(detail, None, &values), it.who?);
-        let state = if session.is_waiting(who) { "is still open" } else { "is over" };
-        Some(format!("{who} gets \"{name}\" from {from}. Its request {state}."))
-    })
+/// Says which response a client gets, if `record` is the arrival of one.
+fn describe_response(session: &Session, record: &Record, values: &ValueNames) -> Option<String> {
+    let EventKind::Delivered { from, detail: message } = &record.what else { return None };
+    let client = record.who?;
+    let name = message_label::both_names(message, None, values).full;
+    let state = if session.is_waiting(client) { "is still open" } else { "is over" };
+    Some(format!("{client} gets \"{name}\" from {from}. Its request {state}."))
 }

@@ -1,24 +1,23 @@
-//! The labels of a run's messages, and the names of what they carry.
+//! Labels the messages of a run, and names what they carry.
+//!
+//! A message is identified by `sent`, the trace record of its sending. Its *cause* is the message
+//! whose arrival made the node send it. Its *subject* is the value, order or block that it is
+//! about, and its *cargo* is whatever else it carries, such as further entries or membership
+//! updates.
+//!
+//! A written value is called by a letter if it has one. Lessons do not explain the other names,
+//! such as `5b`, so their labels leave those values out.
 
 use super::message_fields::ArrowLabel;
 use super::message_label;
+use super::message_label::Label;
 use super::values::ValueNames;
 use crate::lab::Session;
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose};
-
 use crate::sim::client::DELETED;
 use crate::sim::names::Name;
 use crate::sim::{CausalParent, EventId, EventKind, MessageSummary, Op, Outcome};
 use crate::workloads::health_monitor::RESERVED_KEYS;
-
-/// Returns the value that a client's request writes, or that a response has read.
-fn client_value(message: &MessageSummary) -> Option<u64> {
-    match (message.asks(), message.answers()) {
-        (Some(Op::Write { value: DELETED, .. }), _) => None,
-        (Some(Op::Write { value, .. }), _) => Some(value),
-        (_, outcome) => outcome.and_then(message_label::value_read),
-    }
-}
 
 impl Session {
     /// Returns the message that was sent in a record, and the one whose arrival caused it.
@@ -27,88 +26,157 @@ impl Session {
         sent: EventId,
     ) -> Option<(&MessageSummary, Option<&MessageSummary>)> {
         let record = self.record(sent)?;
-        let EventKind::Sent { detail, .. } = &record.what else { return None };
-        let cause = record.because.iter().find_map(|because| {
-            match (because, &self.record(because.id())?.what) {
-                (CausalParent::Of(_), EventKind::Delivered { detail, .. }) => Some(detail),
-                _ => None,
-            }
+        let EventKind::Sent { detail: message, .. } = &record.what else { return None };
+        let cause = record.because.iter().find_map(|parent| {
+            let CausalParent::Of(id) = parent else { return None };
+            let EventKind::Delivered { detail: cause, .. } = &self.record(*id)?.what else {
+                return None;
+            };
+            Some(cause)
         });
-        Some((detail, cause))
+        Some((message, cause))
     }
 
-    /// Returns the full and the short label of a message. `sent` is the record of its sending.
-    pub(crate) fn message_name(&self, sent: EventId) -> Option<[String; 2]> {
+    /// Returns the full and the short label of a message.
+    pub(crate) fn message_name(&self, sent: EventId) -> Option<Label> {
         let (message, cause) = self.message_and_cause(sent)?;
         let values = ValueNames::of_run(self);
-        // A lesson does not explain names such as `5b`.
-        let is_coded = client_value(message).is_some_and(|it| values.letter(it).is_none());
-        if is_coded && self.is_in_lesson() && self.scenario().services().is_none() {
+        let is_cluster = self.scenario().services().is_none();
+        if is_cluster && self.hides_value(client_value(message), &values) {
             let short = if message.asks().is_some() { "write" } else { "response" };
-            return Some([message_label::name_without_value(message, cause), short.to_owned()]);
+            return Some(Label {
+                full: message_label::name_without_value(message, cause),
+                short: short.to_owned(),
+            });
         }
         Some(message_label::both_names(message, cause, &values))
     }
 
-    /// Labels the arrow of a message. `sent` is the record of its sending, which the trace may have
-    /// forgotten.
+    /// Labels the arrow of a message. The trace may have forgotten the record `sent`.
     pub(crate) fn arrow_label(
         &self,
         sent: EventId,
         message: &MessageSummary,
         values: &ValueNames,
     ) -> ArrowLabel {
-        let cause = self.message_and_cause(sent).and_then(|(_, cause)| cause);
-        let value = client_value(message);
         if self.scenario().services().is_some() {
-            // The keys and values of a service graph are mere numbers.
-            return ArrowLabel::plain(match (message.asks(), value) {
-                (Some(_), _) => "request".to_owned(),
-                (None, Some(_)) => "ok".to_owned(),
-                (None, None) => message_label::word(message, None),
-            });
+            return ArrowLabel::plain(service_graph_label(message));
         }
-        let carried = match self.carried(sent) {
-            Some(Name::Value(value)) => Some(value),
-            Some(_) => None,
-            None => value
-                .or_else(|| cause.filter(|_| message.answers().is_none()).and_then(client_value)),
-        };
-        // A lesson does not explain names such as `5b`.
-        let is_coded = self.is_in_lesson() && carried.is_some_and(|it| values.letter(it).is_none());
-        let carried = value.map(|it| values.name(it)).or_else(|| self.carried_name(sent));
-        let is_delete = matches!(message.asks(), Some(Op::Write { value: DELETED, .. }));
-        let carried = self.with_cargo(sent, carried).filter(|_| !is_delete);
-        let mut label = ArrowLabel::of(message, cause, carried.as_deref().filter(|_| !is_coded));
+
+        let cause = self.message_and_cause(sent).and_then(|(_, cause)| cause);
+        let is_hidden = self.hides_value(self.carried_value(sent, message, cause), values);
+        match message.answers() {
+            Some(_) if is_hidden && values.has_letters() => {
+                return ArrowLabel::plain("other value".to_owned());
+            }
+            Some(Outcome::Redirect(_)) => {
+                return ArrowLabel::plain(message_label::word(message, None));
+            }
+            _ => {}
+        }
+
+        let contents = if is_hidden { None } else { self.name_contents(sent, message, values) };
+        let mut label = ArrowLabel::of(message, cause, contents.as_deref());
+        // A lesson's text refers to the labels that it was written for, so add nothing to them.
+        if self.is_in_lesson() {
+            return label;
+        }
+
+        // Name the key of a client's request, unless it is the first key, k1, or is reserved for
+        // the test requests of health monitors.
+        if let Some(key @ 2..RESERVED_KEYS) = message.asks().map(Op::key) {
+            return ArrowLabel::plain(format!("{}, k{key}", label.text));
+        }
+        // Add the commit index to a heartbeat, once anything has been committed.
         let facts = MessageFacts::of(message, cause);
-        if let (Purpose::Heartbeat, Some(index @ 1..), false) =
-            (facts.purpose, facts.commit_index, self.is_in_lesson())
+        if facts.purpose == Purpose::Heartbeat
+            && let Some(index @ 1..) = facts.commit_index
         {
             label.details = format!("{}, commit {index}", label.details);
         }
-        match (message.asks().map(Op::key), message.answers()) {
-            (_, Some(_)) if is_coded && values.has_letters() => {
-                ArrowLabel::plain("other value".to_owned())
+        label
+    }
+
+    /// Names the subject of a message. Of a message that a fault has altered, it names what is
+    /// false.
+    pub(crate) fn carried_name(&self, sent: EventId) -> Option<String> {
+        let (message, cause) = self.message_and_cause(sent)?;
+        let names = self.names();
+        if let Some(name) = self.carried(sent) {
+            // If a fault has changed the message's kind, or a field that the label expresses (as
+            // `vote granted` does), then the label itself is the name.
+            let is_in_label = match name {
+                Name::OtherKind => true,
+                Name::Field(..) => MessageFacts::of(message, cause).is_label_complete,
+                _ => false,
+            };
+            if is_in_label {
+                return Some(message_label::short_name(message, cause));
             }
-            (_, Some(Outcome::Redirect(_))) => {
-                ArrowLabel::plain(message_label::word(message, None))
+            return Some(names.text(name));
+        }
+        if self.scenario().services().is_some() {
+            return None;
+        }
+
+        // The run has recorded no subject, so take the value from a client's response or request.
+        // `Payload::Cause` means that the message passes on the write that caused it.
+        let value = match message.answers() {
+            Some(Outcome::Read(None)) => return Some("not found".to_owned()),
+            Some(outcome) => message_label::value_read(outcome)?,
+            None if MessageFacts::of(message, cause).payload == Some(Payload::Cause) => {
+                written_value(cause?)?
             }
-            (Some(key @ 2..RESERVED_KEYS), _) if !self.is_in_lesson() => {
-                ArrowLabel::plain(format!("{}, k{key}", label.text))
-            }
-            _ => label,
+            None => written_value(message)?,
+        };
+        Some(names.value(value))
+    }
+
+    /// Returns whether labels must leave a value out, because it is in a lesson and has no letter.
+    fn hides_value(&self, value: Option<u64>, values: &ValueNames) -> bool {
+        self.is_in_lesson() && value.is_some_and(|value| values.letter(value).is_none())
+    }
+
+    /// Returns the written value that a message is about, if any.
+    fn carried_value(
+        &self,
+        sent: EventId,
+        message: &MessageSummary,
+        cause: Option<&MessageSummary>,
+    ) -> Option<u64> {
+        match self.carried(sent) {
+            Some(Name::Value(value)) => Some(value),
+            Some(_) => None,
+            None if message.answers().is_some() => client_value(message),
+            None => client_value(message).or_else(|| client_value(cause?)),
         }
     }
 
-    /// Adds what else a message carries to the name of its subject: `A, B`, or `(n3 suspect)` on a ping.
-    /// A lesson's text points at the labels that it was written for.
-    fn with_cargo(&self, sent: EventId, subject: Option<String>) -> Option<String> {
-        // A message that is named after the write that caused it has that write among its contents.
-        let is_told = subject.is_some() && self.carried(sent).is_none();
-        let Some(cargo) = self.cargo(sent).filter(|_| !is_told && !self.is_in_lesson()) else {
-            return subject;
+    /// Names a message's subject and cargo: `A, B`, or `(n3 suspect)` on a ping.
+    fn name_contents(
+        &self,
+        sent: EventId,
+        message: &MessageSummary,
+        values: &ValueNames,
+    ) -> Option<String> {
+        if matches!(message.asks(), Some(Op::Write { value: DELETED, .. })) {
+            return None;
+        }
+        let subject = match client_value(message) {
+            Some(value) => Some(values.name(value)),
+            None => self.carried_name(sent),
         };
+
+        // If the run has recorded no subject, the message is named after the write that caused it.
+        // That write is also among its cargo, so leave the cargo out.
+        let cargo_repeats_subject = subject.is_some() && self.carried(sent).is_none();
+        if cargo_repeats_subject || self.is_in_lesson() {
+            return subject;
+        }
+        let Some(cargo) = self.cargo(sent) else { return subject };
+
         let first = self.names().text(cargo.first);
+        // `more` counts the cargo after `first`, so add 1 if `first` is not named.
         Some(match (subject, cargo.more) {
             (Some(subject), 0) => format!("{subject}, {first}"),
             (Some(subject), more) => format!("{subject} +{} more", more + 1),
@@ -116,30 +184,32 @@ impl Session {
             (None, more) => format!("({first} +{more} more)"),
         })
     }
+}
 
-    /// Names the value, order or block that a message carries. Of a message that a fault has
-    /// altered, it names what is false.
-    pub(crate) fn carried_name(&self, sent: EventId) -> Option<String> {
-        let (message, cause) = self.message_and_cause(sent)?;
-        let names = self.names();
-        let facts = || MessageFacts::of(message, cause);
-        if let Some(name) = self.carried(sent) {
-            let is_in_label = name == Name::OtherKind
-                || matches!(name, Name::Field(..)) && facts().is_label_complete;
-            let label = || message_label::short_name(message, cause);
-            return Some(if is_in_label { label() } else { names.text(name) });
-        }
-        let written = |message: &MessageSummary| match message.asks()? {
-            Op::Write { value, .. } => Some(value),
-            Op::Read { .. } => None,
-        };
-        let value = match message.answers() {
-            _ if self.scenario().services().is_some() => None,
-            Some(Outcome::Read(None)) => return Some("not found".to_owned()),
-            Some(outcome) => message_label::value_read(outcome),
-            _ if facts().payload == Some(Payload::Cause) => cause.and_then(written),
-            _ => written(message),
-        };
-        value.map(|it| names.value(it))
+/// Labels a message of a service graph, whose keys and values are mere numbers.
+fn service_graph_label(message: &MessageSummary) -> String {
+    if message.asks().is_some() {
+        "request".to_owned()
+    } else if client_value(message).is_some() {
+        "ok".to_owned()
+    } else {
+        message_label::word(message, None)
+    }
+}
+
+/// Returns the value that a client's request writes, or that a response has read. A delete has
+/// none.
+fn client_value(message: &MessageSummary) -> Option<u64> {
+    match written_value(message) {
+        Some(DELETED) => None,
+        Some(value) => Some(value),
+        None => message.answers().and_then(message_label::value_read),
+    }
+}
+
+fn written_value(message: &MessageSummary) -> Option<u64> {
+    match message.asks()? {
+        Op::Write { value, .. } => Some(value),
+        Op::Read { .. } => None,
     }
 }

@@ -1,4 +1,5 @@
-//! Descriptions of the events of a service graph.
+//! Describes the events of a service graph, a simulated system of services that call each other:
+//! failed calls, failed probes, and instances that start or change their role.
 
 use crate::english;
 use crate::sim::{CallEvent, CallFailure, InstanceEvent, ProbeFailure, ProbeKind};
@@ -35,48 +36,48 @@ fn probe_failure(why: ProbeFailure) -> String {
     }
 }
 
-pub(crate) fn describe_call(who: &str, event: CallEvent) -> String {
+pub(crate) fn describe_call(node: &str, event: CallEvent) -> String {
     match event {
         CallEvent::Failed { service, instance, why } => {
             format!(
-                "call from {who} to {} failed: {}",
+                "call from {node} to {} failed: {}",
                 instance.unwrap_or(service),
                 failure_reason(why)
             )
         }
-        CallEvent::Hedged { service } => format!("{who} hedged a call to {service}"),
-        CallEvent::FellBack { from, to } => format!("{who} fell back from {from} to {to}"),
-        CallEvent::Skipped { service } => format!("{who} continued without {service}"),
-        CallEvent::Expired => format!("{who} dropped a request that was past its deadline"),
+        CallEvent::Hedged { service } => format!("{node} hedged a call to {service}"),
+        CallEvent::FellBack { from, to } => format!("{node} fell back from {from} to {to}"),
+        CallEvent::Skipped { service } => format!("{node} continued without {service}"),
+        CallEvent::Expired => format!("{node} dropped a request that was past its deadline"),
         CallEvent::ProbeFailed { probe: kind, why } => {
-            format!("{who} failed its {}: {}", probe(kind), probe_failure(why))
+            format!("{node} failed its {}: {}", probe(kind), probe_failure(why))
         }
-        CallEvent::Enqueued { backlog } => format!("{who} stored a message (backlog {backlog})"),
-        CallEvent::Requeued => format!("{who} requeued an unacknowledged message"),
-        CallEvent::Acknowledged { .. } => format!("{who} deleted an acknowledged message"),
-        CallEvent::DeadLettered => format!("{who} dead-lettered a message"),
-        CallEvent::Decision(_) => format!("{who} made a decision"),
+        CallEvent::Enqueued { backlog } => format!("{node} stored a message (backlog {backlog})"),
+        CallEvent::Requeued => format!("{node} requeued an unacknowledged message"),
+        CallEvent::Acknowledged { .. } => format!("{node} deleted an acknowledged message"),
+        CallEvent::DeadLettered => format!("{node} dead-lettered a message"),
+        CallEvent::Decision(_) => format!("{node} made a decision"),
     }
 }
 
-pub(crate) fn describe_instance_event(who: &str, event: InstanceEvent) -> String {
+pub(crate) fn describe_instance_event(instance: &str, event: InstanceEvent) -> String {
     match event {
-        InstanceEvent::Standby => format!("{who} is on standby"),
+        InstanceEvent::Standby => format!("{instance} is on standby"),
         InstanceEvent::Added { replicas } => {
-            format!("the autoscaler added {who}, to reach {replicas} replicas")
+            format!("the autoscaler added {instance}, to reach {replicas} replicas")
         }
         InstanceEvent::Restarted(why) => {
-            format!("the liveness probe restarted {who}: {}", probe_failure(why))
+            format!("the liveness probe restarted {instance}: {}", probe_failure(why))
         }
-        InstanceEvent::Starting => format!("{who} is starting"),
-        InstanceEvent::Started => format!("{who} has started"),
-        InstanceEvent::Promoted => format!("{who} is promoted to primary"),
-        InstanceEvent::Demoted { stranded: 0 } => format!("{who} becomes a replica"),
+        InstanceEvent::Starting => format!("{instance} is starting"),
+        InstanceEvent::Started => format!("{instance} has started"),
+        InstanceEvent::Promoted => format!("{instance} is promoted to primary"),
+        InstanceEvent::Demoted { stranded: 0 } => format!("{instance} becomes a replica"),
         InstanceEvent::Demoted { stranded } => {
-            format!("{who} is demoted with {}", english::count(stranded, "stranded write"))
+            format!("{instance} is demoted with {}", english::count(stranded, "stranded write"))
         }
-        InstanceEvent::Published => format!("{who} publishes its release"),
-        InstanceEvent::Action { index } => format!("{who} carry out action {}", index + 1),
+        InstanceEvent::Published => format!("{instance} publishes its release"),
+        InstanceEvent::Action { index } => format!("{instance} carry out action {}", index + 1),
     }
 }
 

@@ -1,7 +1,12 @@
 //! Sentences that connect a symptom in a service graph with the settings that produce it.
 //!
 //! Each function states only what follows from the scenario file. Whether the symptom occurred, and
-//! whether it mattered, is for the caller to establish.
+//! whether it mattered, is for the calling code to establish.
+//!
+//! Some fields of the scenario have short names: a graph's `parts` are its services, a service's
+//! `needs` are its dependencies, and its `copies` are its instances. `need(index)` returns the
+//! policy for calling one dependency: its timeout, retries, pool and so on. A service that
+//! `is_outside` is an external source of traffic.
 
 use crate::english;
 use crate::mechanisms::circuit_breaker::Scope;
@@ -18,7 +23,7 @@ const DEADLINE_HOPS_MAX: usize = 4;
 /// A caller and a callee in a service graph, for describing the calls between them.
 #[derive(Clone, Copy)]
 pub(crate) struct Edge<'a> {
-    layout: &'a ServiceGraph,
+    graph: &'a ServiceGraph,
     caller: &'a ResolvedService,
     callee: &'a ResolvedService,
     /// The position of the callee among the caller's dependencies.
@@ -26,26 +31,22 @@ pub(crate) struct Edge<'a> {
 }
 
 impl<'a> Edge<'a> {
-    pub fn new(layout: &'a ServiceGraph, caller: Address, callee: Address) -> Option<Edge<'a>> {
-        let (caller, dependency_index) = layout.dependency(caller, callee)?;
-        Some(Edge {
-            layout,
-            caller,
-            callee: &layout.parts[caller.needs[dependency_index]],
-            dependency_index,
-        })
+    pub fn new(graph: &'a ServiceGraph, caller: Address, callee: Address) -> Option<Edge<'a>> {
+        let (caller, dependency_index) = graph.caller_and_dependency(caller, callee)?;
+        let callee = &graph.parts[caller.needs[dependency_index]];
+        Some(Edge { graph, caller, callee, dependency_index })
     }
 
     /// Returns the reason for a kind of call failure, as a clause that completes "calls from a to b
     /// fail, because".
     pub fn why_calls_fail(self, why: CallFailure) -> String {
-        let (how, caller, callee) =
-            (self.caller.need(self.dependency_index), &self.caller.name, &self.callee.name);
+        let policy = self.caller.need(self.dependency_index);
+        let caller = &self.caller.name;
+        let callee = &self.callee.name;
+        let is_breaker_shared = self.callee.spec.copies > 1
+            && policy.breaker.is_some_and(|breaker| breaker.scope == Scope::Whole);
         match why {
-            CallFailure::BreakerOpen
-                if self.callee.spec.copies > 1
-                    && how.breaker.is_some_and(|it| it.scope == Scope::Whole) =>
-            {
+            CallFailure::BreakerOpen if is_breaker_shared => {
                 format!("the circuit breaker is open, and all instances of {callee} share it")
             }
             CallFailure::BreakerOpen => "the circuit breaker is open".to_owned(),
@@ -54,7 +55,7 @@ impl<'a> Edge<'a> {
             CallFailure::ConnectionLimit => self.connection_limit(),
             CallFailure::PoolTimeout => format!(
                 "none of the {} connections in the pool of {caller} becomes free in time{}",
-                how.pool,
+                policy.pool,
                 self.held_connections().unwrap_or_default()
             ),
             CallFailure::Deadline => "the deadline has passed".to_owned(),
@@ -64,14 +65,20 @@ impl<'a> Edge<'a> {
         }
     }
 
+    /// Says that the callee has reached its connection limit, and which pools add up to that.
     fn connection_limit(self) -> String {
         let callee = &self.callee.name;
-        let services = self.layout.parts.iter().filter(|part| !part.is_outside());
-        let pools = services.filter_map(|part| {
-            let (pool, instances) = (part.spec.needs.get(callee)?.pool, part.spec.copies);
-            Some(format!("{instances} × {} for {}", english::thousands(pool), part.name))
-        });
-        let pools: Vec<String> = pools.collect();
+        let mut pools = Vec::new();
+        for service in &self.graph.parts {
+            if !service.is_outside()
+                && let Some(policy) = service.spec.needs.get(callee)
+            {
+                let instances = service.spec.copies;
+                let size = english::thousands(policy.pool);
+                pools.push(format!("{instances} × {size} for {}", service.name));
+            }
+        }
+
         let limit = english::thousands(self.callee.spec.max_connections.unwrap_or_default());
         let text = format!("{callee} has all its {limit} connections open");
         if pools.is_empty() {
@@ -80,30 +87,51 @@ impl<'a> Edge<'a> {
         format!("{text}, idle ones included. The pools can hold {}", english::list(&pools, "and"))
     }
 
+    /// Says for how long a request keeps its connection to the callee, if it does so beyond the
+    /// call. The text begins with the full stop of the sentence before it.
     fn held_connections(self) -> Option<String> {
-        self.caller.need(self.dependency_index).hold_connection.then_some(())?;
-        let later =
-            self.caller.call_order.iter().skip_while(|it| **it != self.dependency_index).skip(1);
-        let others = later.clone().take_while(|it| **it != self.dependency_index);
-        let others: Vec<&str> = others.map(|it| self.caller.spec.needs.0[*it].0.as_str()).collect();
-        let meanwhile = match english::list(&others, "and") {
-            names if names.is_empty() => "until it ends".to_owned(),
-            names => format!("while it calls {names}"),
+        if !self.caller.need(self.dependency_index).hold_connection {
+            return None;
+        }
+
+        // List the calls that follow the first one to the callee, up to any second one to the
+        // callee.
+        let call_order = self.caller.call_order.iter().copied();
+        let later_calls = call_order.skip_while(|&index| index != self.dependency_index).skip(1);
+        let mut called_meanwhile = Vec::new();
+        let mut calls_again = false;
+        for index in later_calls {
+            if index == self.dependency_index {
+                calls_again = true;
+                break;
+            }
+            let (name, _) = &self.caller.spec.needs.0[index];
+            called_meanwhile.push(name.as_str());
+        }
+
+        let names = english::list(&called_meanwhile, "and");
+        let how_long = if names.is_empty() {
+            "until it ends".to_owned()
+        } else {
+            format!("while it calls {names}")
         };
-        let second = if later.clone().any(|it| *it == self.dependency_index) {
+        let deadlock = if calls_again {
             ", and then needs a second one: once all are held, the requests deadlock"
         } else {
             ""
         };
-        Some(format!(". Each request keeps its connection {meanwhile}{second}"))
+        Some(format!(". Each request keeps its connection {how_long}{deadlock}"))
     }
 
     /// Says that the caller uses its fallback, or does without the callee.
     pub fn describe_fallback(self, has_fallback: bool) -> String {
-        let (caller, callee) = (&self.caller.name, &self.callee.name);
-        match self.caller.need(self.dependency_index).fallback.as_ref().filter(|_| has_fallback) {
-            Some(other) => format!("{caller} falls back from {callee} to {other}"),
-            None => format!("{caller} responds without {callee}"),
+        let caller = &self.caller.name;
+        let callee = &self.callee.name;
+        match &self.caller.need(self.dependency_index).fallback {
+            Some(fallback) if has_fallback => {
+                format!("{caller} falls back from {callee} to {fallback}")
+            }
+            _ => format!("{caller} responds without {callee}"),
         }
     }
 
@@ -116,22 +144,33 @@ impl<'a> Edge<'a> {
                         again, even if the consumer goes on to finish them";
             return Some(text.to_owned());
         }
+        if self.callee.often_exceeds(timeout) {
+            return Some(self.describe_slow_callee(timeout));
+        }
+
+        let policy = self.caller.need(self.dependency_index);
+        let has_retries = policy.tries > 1;
+        // If the deadline is no longer than one attempt's timeout, the retries can never happen.
+        if has_retries && self.time_allowed(DEADLINE_HOPS_MAX)? <= policy.timeout {
+            return Some(NO_TIME_TO_RETRY.to_owned());
+        }
+        None
+    }
+
+    /// Says how often the callee's service time exceeds `timeout`.
+    fn describe_slow_callee(self, timeout: Span) -> String {
+        let callee = &self.callee.name;
         let time = self.callee.service_time(Kind::default());
-        let shape = match time {
+        let distribution = match time {
             ServiceTime::Mean(mean) => format!("exponential, mean {}", format_rounded(mean)),
-            ServiceTime::Percentiles(it) => {
-                format!("p50 {}, p99 {}", format_rounded(it.p50), format_rounded(it.p99))
+            ServiceTime::Percentiles(times) => {
+                format!("p50 {}, p99 {}", format_rounded(times.p50), format_rounded(times.p99))
             }
         };
-        let (callee, percent) = (&self.callee.name, time.fraction_above(timeout) * 100.0);
-        if self.callee.often_exceeds(timeout) {
-            return Some(format!(
-                "The service time of {callee} ({shape}) exceeds that in {percent:.0}% of calls"
-            ));
-        }
-        let need = self.caller.need(self.dependency_index);
-        let is_last = need.tries > 1 && self.time_allowed(DEADLINE_HOPS_MAX)? <= need.timeout;
-        is_last.then(|| NO_TIME_TO_RETRY.to_owned())
+        let percent = time.fraction_above(timeout) * 100.0;
+        format!(
+            "The service time of {callee} ({distribution}) exceeds that in {percent:.0}% of calls"
+        )
     }
 
     /// Returns whether a deadline always passes before an attempt's own timeout does.
@@ -141,9 +180,10 @@ impl<'a> Edge<'a> {
     }
 
     /// Returns the most time that a call can have for all its attempts, if a deadline limits that.
+    /// Searches `hops` services upstream for deadlines.
     fn time_allowed(self, hops: usize) -> Option<Span> {
-        let own = self.caller.need(self.dependency_index).deadline;
-        own.into_iter().chain(self.time_inherited(hops)).min()
+        let deadline = self.caller.need(self.dependency_index).deadline;
+        [deadline, self.time_inherited(hops)].into_iter().flatten().min()
     }
 
     /// Returns the longest deadline of the requests that the caller serves, if they all have one.
@@ -151,14 +191,20 @@ impl<'a> Edge<'a> {
         if hops == 0 || self.caller.spec.message_queue.is_some() {
             return None;
         }
+
+        // Look at every edge into the caller. A request on such an edge has until its deadline or
+        // its timeout, whichever is shorter. If any edge has no deadline, `?` returns `None`.
         let mut longest = None;
-        for caller in &self.layout.parts {
-            for (dependency_index, callee) in caller.needs.iter().enumerate() {
-                if self.layout.parts[*callee].name == self.caller.name {
-                    let outer = Edge { caller, callee: self.caller, dependency_index, ..self };
-                    let timeout = caller.need(dependency_index).timeout;
-                    longest = longest.max(Some(outer.time_allowed(hops - 1)?.min(timeout)));
+        for upstream in &self.graph.parts {
+            for (dependency_index, &dependency) in upstream.needs.iter().enumerate() {
+                if self.graph.parts[dependency].name != self.caller.name {
+                    continue;
                 }
+                let incoming =
+                    Edge { caller: upstream, callee: self.caller, dependency_index, ..self };
+                let timeout = upstream.need(dependency_index).timeout;
+                let allowed = incoming.time_allowed(hops - 1)?.min(timeout);
+                longest = longest.max(Some(allowed));
             }
         }
         longest
@@ -168,24 +214,28 @@ impl<'a> Edge<'a> {
     /// times out. `outer` is that request's timeout, and `inner` is the timeout of the call to the
     /// callee.
     pub fn explain_waiting(self, outer: Span, inner: Span) -> Option<String> {
-        let (how, callee) = (self.caller.need(self.dependency_index), &self.callee.name);
-        Some(match how.times.split().0 {
-            calls @ 2.. if how.parallel => {
-                format!("Each request makes {calls} calls to {callee} and waits for the slowest")
-            }
-            calls @ 2.. => {
-                format!("Each request makes {calls} calls to {callee}, one after another")
-            }
-            _ if outer < inner => "The outer timeout ends before the inner one".to_owned(),
-            _ => return None,
-        })
+        let policy = self.caller.need(self.dependency_index);
+        let callee = &self.callee.name;
+        // `times` is the mean number of calls per request. Take its whole part.
+        let (calls, _) = policy.times.split();
+        if calls > 1 && policy.parallel {
+            Some(format!("Each request makes {calls} calls to {callee} and waits for the slowest"))
+        } else if calls > 1 {
+            Some(format!("Each request makes {calls} calls to {callee}, one after another"))
+        } else if outer < inner {
+            Some("The outer timeout ends before the inner one".to_owned())
+        } else {
+            None
+        }
     }
 
     /// Returns a sentence that describes a deadlock, if the callee calls back into the caller. Each
     /// call back needs one of the caller's workers, but all of them are blocked.
-    pub fn about_blocked_workers(self) -> Option<String> {
-        let (first, caller) = (Address::Node(self.caller.first), &self.caller.name);
-        self.layout.reaches(Address::Node(self.callee.first), first).then(|| {
+    pub fn explain_deadlock(self) -> Option<String> {
+        let caller = &self.caller.name;
+        let calls_back =
+            self.graph.reaches(Address::Node(self.callee.first), Address::Node(self.caller.first));
+        calls_back.then(|| {
             format!("Calls that come back to {caller} need a worker too, which risks a deadlock")
         })
     }
@@ -194,11 +244,11 @@ impl<'a> Edge<'a> {
 /// Returns the reason for a probe failure, as a clause that completes "its health check …" or "its
 /// liveness probe …". `probed` is the service whose probe it is.
 pub(crate) fn why_probe_fails(
-    layout: &ServiceGraph,
+    graph: &ServiceGraph,
     probed: &ResolvedService,
     why: ProbeFailure,
 ) -> String {
-    let name = |service| layout.of(service).map_or("", |service| &service.name);
+    let name = |address| graph.of(address).map_or("", |service| &service.name);
     match why {
         ProbeFailure::NoWorker => {
             "waits for a worker behind the requests, and times out".to_owned()
@@ -206,11 +256,11 @@ pub(crate) fn why_probe_fails(
         ProbeFailure::QueueFull => "needs a worker, and is rejected by the full queue".to_owned(),
         ProbeFailure::Starting => "fails before the process has finished starting".to_owned(),
         ProbeFailure::Hung => "gets no response from the hung process".to_owned(),
-        ProbeFailure::Call(service, how)
+        ProbeFailure::Call(service, failure)
             if name(service) == probed.name && probed.spec.check.sends_request() =>
         {
-            let fate = if how == CallFailure::Timeout { "times out" } else { "fails" };
-            format!("sends a real request, which {fate}")
+            let outcome = if failure == CallFailure::Timeout { "times out" } else { "fails" };
+            format!("sends a real request, which {outcome}")
         }
         ProbeFailure::Call(service, CallFailure::PoolTimeout) => format!(
             "waits for a connection to {} in the same pool as the requests, and times out",
@@ -220,28 +270,33 @@ pub(crate) fn why_probe_fails(
     }
 }
 
-/// Describes restarts or autoscaler additions of a service's instances. `only` names the instance,
-/// if there was just one.
+/// Describes restarts or autoscaler additions of a service's instances. `only_instance` names the
+/// instance, if there was just one.
 pub(crate) fn describe_instance_starts(
-    layout: &ServiceGraph,
+    graph: &ServiceGraph,
     service: &ResolvedService,
     event: InstanceEvent,
-    only: Option<&str>,
+    only_instance: Option<&str>,
 ) -> String {
-    let (name, startup) = (&service.name, service.spec.startup);
-    let starting = match startup {
-        Span::ZERO => String::new(),
-        startup => format!("; starting takes {}", format_exact(startup)),
-    };
-    let InstanceEvent::Restarted(why) = event else {
-        let delay = service.spec.autoscale.as_ref().map_or(startup, |it| it.delay + startup);
+    let name = &service.name;
+    let startup = service.spec.startup;
+    let InstanceEvent::Restarted(failure) = event else {
+        let autoscaler = service.spec.autoscale.as_ref();
+        let delay = autoscaler.map_or(startup, |autoscaler| autoscaler.delay + startup);
         return format!(
             "the autoscaler adds instances of {name}, but each serves requests only {} later",
             format_exact(delay)
         );
     };
 
-    let why = why_probe_fails(layout, service, why);
-    let who = only.map_or_else(|| format!("instances of {name} are"), |it| format!("{it} is"));
-    format!("{who} restarted: the liveness probe {why}{starting}")
+    let subject = match only_instance {
+        Some(instance) => format!("{instance} is"),
+        None => format!("instances of {name} are"),
+    };
+    let reason = why_probe_fails(graph, service, failure);
+    let starting = match startup {
+        Span::ZERO => String::new(),
+        _ => format!("; starting takes {}", format_exact(startup)),
+    };
+    format!("{subject} restarted: the liveness probe {reason}{starting}")
 }

@@ -12,13 +12,17 @@ use crate::sim::{Instant, Rate, Span};
 /// Formats a rate, rounded down so that only a perfect one is `100%`: `21.4%`, `99.97%`.
 pub(crate) fn percent(rate: Rate) -> String {
     let ppm = rate.as_ppm();
+    // Show tenths of a percent (1,000 ppm), but hundredths below 0.1% and above 99.9%.
     let step = if (1_000..=999_000).contains(&ppm) { 1_000 } else { 100 };
-    Rate::ppm(if ppm < step { ppm } else { ppm - ppm % step }).to_string()
+    // A rate that is not zero must not be rounded to `0%`.
+    let rounded = if ppm < step { ppm } else { ppm - ppm % step };
+    Rate::ppm(rounded).to_string()
 }
 
 /// Formats a time to recover, rounded up to a tenth of a second.
 pub(crate) fn seconds(time: Span) -> String {
-    format!("{} s", time.0.div_ceil(100_000) as f64 / 10.0)
+    let tenths = time.0.div_ceil(Span::millis(100).0);
+    format!("{} s", tenths as f64 / 10.0)
 }
 
 /// Names the requests of a group: `checkout requests`, `requests from staff`.
@@ -44,8 +48,8 @@ pub(crate) fn recovery(recovery: Recovery) -> String {
 }
 
 /// Formats an objective's limit: `≥ 99.9%`, `≤ 500 ms`.
-pub(crate) fn limit(judgement: &ObjectiveResult) -> String {
-    match judgement.target {
+pub(crate) fn limit(objective: &ObjectiveResult) -> String {
+    match objective.target {
         Value::PerSecond(count) => format!("≥ {count}/s"),
         Value::Rate(rate) => format!("≥ {rate}"),
         Value::Time(time) => format!("≤ {}", format_exact(time)),
@@ -55,36 +59,40 @@ pub(crate) fn limit(judgement: &ObjectiveResult) -> String {
 }
 
 /// Formats an objective's limit with its conditions: `≥ 95% within 1 s, from 5 s to 7 s`.
-pub(crate) fn target(judgement: &ObjectiveResult) -> String {
-    let within = judgement.within.map(|limit| format!(" within {}", format_exact(limit)));
-    let (limit, window) = (limit(judgement), judgement.window.as_ref().map(window));
-    format!(
-        "{limit}{}{}",
-        within.unwrap_or_default(),
-        window.map_or_else(String::new, |it| format!(", {it}"))
-    )
+pub(crate) fn target(objective: &ObjectiveResult) -> String {
+    let mut text = limit(objective);
+    if let Some(latency) = objective.within {
+        text = format!("{text} within {}", format_exact(latency));
+    }
+    if let Some(period) = &objective.window {
+        text = format!("{text}, {}", window(period));
+    }
+    text
 }
 
 /// Formats the window of an objective: `from 5 s to 7 s`.
 pub(crate) fn window(period: &Range<Instant>) -> String {
-    let [start, end] = [period.start, period.end].map(|at| seconds(Span(at.0)));
+    let start = seconds(Span(period.start.0));
+    let end = seconds(Span(period.end.0));
     format!("from {start} to {end}")
 }
 
 /// Formats the measured value, with enough digits to show on which side of the target it is.
-pub(crate) fn measured(judgement: &ObjectiveResult) -> String {
-    match (judgement.measured, judgement.target) {
+pub(crate) fn measured(objective: &ObjectiveResult) -> String {
+    match (objective.measured, objective.target) {
         (None, _) => "no data".to_owned(),
         (Some(Value::PerSecond(count)), _) => format!("{count}/s"),
         (Some(Value::Count(count)), _) => count.to_string(),
         (Some(Value::Never), _) => "not recovered".to_owned(),
+        // Print the exact rate if it meets a target that is finer than 0.1% (1,000 ppm). Rounding
+        // down could make the rate appear to miss the target.
         (Some(Value::Rate(rate)), Value::Rate(target))
             if rate >= target && !target.as_ppm().is_multiple_of(1_000) =>
         {
             rate.to_string()
         }
         (Some(Value::Rate(rate)), _) => percent(rate),
-        (Some(Value::Time(Span::ZERO)), _) if judgement.indicator == Indicator::Recovery => {
+        (Some(Value::Time(Span::ZERO)), _) if objective.indicator == Indicator::Recovery => {
             "0 s".to_owned()
         }
         (Some(Value::Time(time)), Value::Time(target)) => format_over_bound(time, target),
@@ -93,15 +101,16 @@ pub(crate) fn measured(judgement: &ObjectiveResult) -> String {
 }
 
 /// Describes an objective and its result: `checkout p99 is 1.2 s (SLO ≤ 500 ms)`.
-pub(crate) fn describe_objective(judgement: &ObjectiveResult) -> String {
-    let (name, field) = (&judgement.name, judgement.indicator.field());
-    let result = match (judgement.status, judgement.measured) {
+pub(crate) fn describe_objective(objective: &ObjectiveResult) -> String {
+    let name = &objective.name;
+    let indicator = objective.indicator.field();
+    let result = match (objective.status, objective.measured) {
         (Status::TooFewRequests, _) => {
-            let unit = if judgement.indicator.is_of_queue() { "message" } else { "request" };
-            format!("cannot be judged from {}", english::count(judgement.requests, unit))
+            let unit = if objective.indicator.is_of_queue() { "message" } else { "request" };
+            format!("cannot be judged from {}", english::count(objective.requests, unit))
         }
         (_, Some(Value::Never)) => "was not reached".to_owned(),
-        _ => format!("is {}", measured(judgement)),
+        _ => format!("is {}", measured(objective)),
     };
-    format!("{name} {field} {result} (SLO {})", target(judgement))
+    format!("{name} {indicator} {result} (SLO {})", target(objective))
 }

@@ -1,4 +1,12 @@
 //! Describes a trace record in one sentence.
+//!
+//! The present tense is terse, for event lists: `n3 → n1 vote granted`. The past tense is prose,
+//! for lessons and explanations: `n3 sent vote granted to n1`.
+//!
+//! A record's `who` is the node or client at which it happened, and its `what` is the event. A
+//! protocol's `Terminology` supplies its own words, such as "term" or "ballot".
+
+use itertools::Itertools;
 
 use super::durations::span;
 use super::fault_descriptions::{asked_for, contained, remark};
@@ -30,6 +38,11 @@ impl Tense {
             Tense::Past => past,
         }
     }
+
+    /// Joins a subject and the verb phrase in this tense: `n1 crashes`, `n1 crashed`.
+    fn clause(self, subject: &str, present: &'static str, past: &'static str) -> String {
+        format!("{subject} {}", self.pick(present, past))
+    }
 }
 
 /// Describes a record in the present tense, without its time.
@@ -39,64 +52,55 @@ pub fn describe(record: &Record, terms: &Terminology) -> String {
 
 /// Describes a record, without its time.
 pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> String {
-    let who = record.who.map_or_else(|| "the lab".to_owned(), |who| who.to_string());
-    let sentence = |present, past| format!("{who} {}", tense.pick(present, past));
-    let (is, is_past) = (tense.pick("is", "was"), tense == Tense::Past);
-    let kind = message_label::noun;
+    let node = record.who.map_or_else(|| "the lab".to_owned(), |node| node.to_string());
+    let is = tense.pick("is", "was");
+    let is_past = tense == Tense::Past;
+
     match &record.what {
-        EventKind::Booted => sentence("starts", "restarted"),
+        EventKind::Booted => tense.clause(&node, "starts", "restarted"),
         EventKind::Sent { to, detail: summary } if is_past => {
-            format!("{who} sent {} to {to}", kind(summary))
+            format!("{node} sent {} to {to}", message_label::noun(summary))
         }
-        EventKind::Sent { to, detail: summary } => format!("{who} → {to} {}", message(summary)),
+        EventKind::Sent { to, detail: summary } => format!("{node} → {to} {}", message(summary)),
         EventKind::Delivered { from, detail: summary } if is_past => {
-            format!("{} {from}→{who} arrived", kind(summary))
+            format!("{} {from}→{node} arrived", message_label::noun(summary))
         }
         EventKind::Delivered { from, detail: summary } => {
-            format!("{who} ← {from} {}", message(summary))
+            format!("{node} ← {from} {}", message(summary))
         }
         EventKind::Withheld { from, detail: summary, .. } if is_past => {
-            format!("{} {from}→{who} was lost", kind(summary))
+            format!("{} {from}→{node} was lost", message_label::noun(summary))
         }
         EventKind::Withheld { from, detail: summary, why } => {
             let name = message_label::name_without_value(summary, None);
-            format!("message {from}→{who} {name} dropped: {}", withheld(*why))
+            format!("message {from}→{node} {name} dropped: {}", withheld(*why))
         }
         EventKind::Fired { timer } => {
-            format!("{who}'s {} {}", timer_title(timer), tense.pick("expires", "expired"))
+            format!("{node}'s {} {}", timer_title(timer), tense.pick("expires", "expired"))
         }
         EventKind::Saved { ticket } => {
-            format!("{} #{ticket} to its disk", sentence("writes", "wrote"))
+            format!("{} #{ticket} to its disk", tense.clause(&node, "writes", "wrote"))
         }
         EventKind::Synced { ticket } => {
-            format!("{who}'s disk {} writes up to #{ticket}", tense.pick("has synced", "synced"))
+            format!("{node}'s disk {} writes up to #{ticket}", tense.pick("has synced", "synced"))
         }
-        // The count of a wiped disk leaves out what was written before the node last started.
-        EventKind::Forgot { .. } => format!("{who}'s disk {} data", tense.pick("loses", "lost")),
-        EventKind::Corrupted { spot } => {
-            format!("a bit {} {} {who}", tense.pick("flips", "flipped"), spot.words())
+        // Do not say how many writes were lost. For a wiped disk, the count would miss the writes
+        // from before the node last started.
+        EventKind::Forgot { .. } => format!("{node}'s disk {} data", tense.pick("loses", "lost")),
+        EventKind::Corrupted { spot: site } => {
+            format!("a bit {} {} {node}", tense.pick("flips", "flipped"), site.words())
         }
-        EventKind::Call(CallEvent::Decision(it)) => record.who.map_or_else(String::new, |who| {
-            decisions::sentence(who, it.kind, terms, &ValueNames::default())
-        }),
-        EventKind::Call(event) => service_events::describe_call(&who, *event),
-        EventKind::Noted(event) => protocol_event(&who, event, terms, tense),
-        EventKind::Client(report) if is_past => client_reports::describe_in_prose(report),
-        EventKind::Client(ClientReport::GaveUp { call, op }) => {
-            format!("{} {op}: {}", call.client, gave_up_label(terms))
-        }
-        EventKind::Client(report) => match (report, report.call()) {
-            (_, Some(_)) => client_reports::describe_terse(report),
-            (ClientReport::Saw(_), None) => {
-                format!("{who}: {}", client_reports::describe_terse(report))
-            }
-            // Any other report comes from a monitor. `describe_terse` omits the monitor's name, so
-            // prepend it.
-            (_, None) => format!("{who} {}", client_reports::describe_terse(report)),
+        EventKind::Call(CallEvent::Decision(decision)) => match record.who {
+            Some(node) => decisions::sentence(node, decision.kind, terms, &ValueNames::default()),
+            None => String::new(),
         },
-        EventKind::Life(ProcessState::Up) => format!("{who} {is} running again"),
-        EventKind::Life(ProcessState::Paused) => sentence("is paused", "paused"),
-        EventKind::Life(ProcessState::Down) => sentence("crashes", "crashed"),
+        EventKind::Call(event) => service_events::describe_call(&node, *event),
+        EventKind::Noted(event) => protocol_event(&node, event, terms, tense),
+        EventKind::Client(report) if is_past => client_reports::describe_in_prose(report),
+        EventKind::Client(report) => client_event(&node, report, terms),
+        EventKind::Life(ProcessState::Up) => format!("{node} {is} running again"),
+        EventKind::Life(ProcessState::Paused) => tense.clause(&node, "is paused", "paused"),
+        EventKind::Life(ProcessState::Down) => tense.clause(&node, "crashes", "crashed"),
         EventKind::Injected(fault) => format!("{fault} {is} injected"),
         EventKind::Pulled { fault, .. } if is_past => format!("{fault} took effect"),
         EventKind::Pulled { fault, lever: primitive } => {
@@ -109,71 +113,90 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
 
 /// Describes a feature toggle being turned on or off.
 pub(crate) fn describe_toggle(switch: &str, on: bool, tense: Tense) -> String {
-    let (is, state) = (tense.pick("is", "was"), if on { "on" } else { "off" });
-    let turned = || format!("{} {is} switched {state}", mechanisms::setting_title(switch));
-    asked_for(switch, on).map_or_else(turned, str::to_owned)
+    if let Some(command) = asked_for(switch, on) {
+        return command.to_owned();
+    }
+    let is = tense.pick("is", "was");
+    let state = if on { "on" } else { "off" };
+    format!("{} {is} switched {state}", mechanisms::setting_title(switch))
 }
 
-fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> String {
-    let sentence = |present, past| format!("{who} {}", tense.pick(present, past));
-    let (is, is_past) = (tense.pick("is", "was"), tense == Tense::Past);
+/// Describes the report of a client or a monitor in the present tense.
+fn client_event(reporter: &str, report: &ClientReport, terms: &Terminology) -> String {
+    if let ClientReport::GaveUp { call, op } = report {
+        return format!("{} {op}: {}", call.client, gave_up_label(terms));
+    }
+
+    let text = client_reports::describe_terse(report);
+    if report.call().is_some() {
+        // The text about a request names its client.
+        text
+    } else if matches!(report, ClientReport::Saw(_)) {
+        format!("{reporter}: {text}")
+    } else {
+        // Any other report comes from a monitor, whose name the text omits.
+        format!("{reporter} {text}")
+    }
+}
+
+fn protocol_event(node: &str, event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> String {
+    let is = tense.pick("is", "was");
     match event {
         ProtocolEvent::Role { role, epoch } => {
-            format!("{} {}{}", sentence("is", "became"), terms.role(*role), terms.within(*epoch))
+            let becomes = tense.pick("is", "became");
+            format!("{node} {becomes} {}{}", terms.role(*role), terms.within(*epoch))
         }
         ProtocolEvent::Voted { epoch, candidate } => {
-            let votes = tense.pick(terms.votes[0], terms.votes[1]);
-            format!("{who} {votes} {candidate}{}", terms.within(*epoch))
+            let [votes, voted] = terms.votes;
+            format!("{node} {} {candidate}{}", tense.pick(votes, voted), terms.within(*epoch))
         }
-        ProtocolEvent::Suspects(node) => format!("{} {node}", sentence("suspects", "suspected")),
-        ProtocolEvent::Trusts(node) => {
-            format!("{} suspecting {node}", sentence("stops", "stopped"))
+        ProtocolEvent::Suspects(peer) => {
+            format!("{node} {} {peer}", tense.pick("suspects", "suspected"))
         }
-        ProtocolEvent::Buries(node) => format!("{} {node} dead", sentence("declares", "declared")),
+        ProtocolEvent::Trusts(peer) => {
+            format!("{node} {} suspecting {peer}", tense.pick("stops", "stopped"))
+        }
+        ProtocolEvent::Buries(peer) => {
+            format!("{node} {} {peer} dead", tense.pick("declares", "declared"))
+        }
         ProtocolEvent::TransactionBegan { transaction, participants } => {
-            let nodes = english::count(*participants, "node");
-            format!(
-                "{} {nodes} to vote on {}",
-                sentence("asks", "asked"),
-                format_transaction(*transaction)
-            )
+            let asks = tense.pick("asks", "asked");
+            let voters = english::count(*participants, "node");
+            format!("{node} {asks} {voters} to vote on {}", format_transaction(*transaction))
         }
         ProtocolEvent::TransactionVoted { transaction, yes } => {
+            let votes = tense.pick("votes", "voted");
             let vote = if *yes { "YES" } else { "NO" };
-            format!("{} {vote} on {}", sentence("votes", "voted"), format_transaction(*transaction))
+            format!("{node} {votes} {vote} on {}", format_transaction(*transaction))
         }
         ProtocolEvent::TransactionEnded { transaction, commit } => {
-            let ends = if *commit {
-                sentence("commits", "committed")
-            } else {
-                sentence("aborts", "aborted")
-            };
-            format!("{ends} {}", format_transaction(*transaction))
+            let commits = tense.pick("commits", "committed");
+            let ends = if *commit { commits } else { tense.pick("aborts", "aborted") };
+            format!("{node} {ends} {}", format_transaction(*transaction))
         }
         ProtocolEvent::Contained { by, from } => {
-            contained(who, by, *from, tense.pick("stops", "stopped"))
+            contained(node, by, *from, tense.pick("stops", "stopped"))
         }
         ProtocolEvent::Accuses { culprit, slot, proof } => {
-            let proves = sentence("proves", "proved");
+            let proves = tense.clause(node, "proves", "proved");
             format!("{proves} that {culprit} is Byzantine at height {slot}: {}", note_text(proof))
         }
         ProtocolEvent::Overloaded { waiting } => {
-            format!("{who}'s queue {is} full: {waiting} waiting")
+            format!("{node}'s queue {is} full: {waiting} waiting")
         }
         ProtocolEvent::Taken { connections, waiting } => {
             format!(
-                "{who}'s connection pool {is} exhausted: {connections} in use, {waiting} waiting"
+                "{node}'s connection pool {is} exhausted: {connections} in use, {waiting} waiting"
             )
         }
-        ProtocolEvent::Impaired { by } => format!("{who}: {}", note_text(by)),
-        ProtocolEvent::Mended { .. } => sentence("recovers", "recovered"),
-        ProtocolEvent::Relieved => format!("{who} {is} no longer overloaded"),
-        ProtocolEvent::Instance(event) => service_events::describe_instance_event(who, *event),
-        ProtocolEvent::Repairs => sentence("repairs all faults", "rolled back all changes"),
-        ProtocolEvent::Other(name, numbers) => remark(who, name, *numbers).unwrap_or_else(|| {
-            let figures = if is_past { String::new() } else { format_arguments(*numbers) };
-            format!("{who}: {}{figures}", note_text(name))
-        }),
+        ProtocolEvent::Impaired { by } => format!("{node}: {}", note_text(by)),
+        ProtocolEvent::Mended { .. } => tense.clause(node, "recovers", "recovered"),
+        ProtocolEvent::Relieved => format!("{node} {is} no longer overloaded"),
+        ProtocolEvent::Instance(event) => service_events::describe_instance_event(node, *event),
+        ProtocolEvent::Repairs => {
+            tense.clause(node, "repairs all faults", "rolled back all changes")
+        }
+        ProtocolEvent::Other(name, numbers) => custom_event(node, name, *numbers, tense),
         ProtocolEvent::Appended { .. }
         | ProtocolEvent::Truncated { .. }
         | ProtocolEvent::Restored(_)
@@ -181,7 +204,7 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
         | ProtocolEvent::Decided { .. }
         | ProtocolEvent::Holds(_)
         | ProtocolEvent::Found(_)
-        | ProtocolEvent::Stored { .. } => format!("{who} {}", data_change(event, terms, tense)),
+        | ProtocolEvent::Stored { .. } => format!("{node} {}", data_change(event, terms, tense)),
     }
 }
 
@@ -193,18 +216,13 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
         ProtocolEvent::Appended { slot, entry } => {
             format!("appends slot {slot}{}", terms.within(entry.epoch))
         }
-        ProtocolEvent::Truncated { from } => {
-            format!(
-                "{} {from}",
-                tense.pick("truncates its log at slot", "truncated its log from entry")
-            )
+        ProtocolEvent::Truncated { from } if is_past => {
+            format!("truncated its log from entry {from}")
         }
+        ProtocolEvent::Truncated { from } => format!("truncates its log at slot {from}"),
         ProtocolEvent::Restored(log) => {
-            format!(
-                "{} a log of length {} from its disk",
-                tense.pick("recovers", "recovered"),
-                log.len()
-            )
+            let recovers = tense.pick("recovers", "recovered");
+            format!("{recovers} a log of length {} from its disk", log.len())
         }
         ProtocolEvent::Prepared { slot, .. } => {
             format!("{} a prepared certificate for entry {slot}", tense.pick("has", "had"))
@@ -212,21 +230,48 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
         ProtocolEvent::Decided { slot, .. } if is_past => {
             format!("learned that entry {slot} is committed")
         }
+        // `settles` is the protocol's phrase for a decided entry, with `#` for its index.
         ProtocolEvent::Decided { slot, .. } => terms.settles.replace('#', &slot.to_string()),
         ProtocolEvent::Holds(StoredVersion { key, value, .. }) => {
             format!("{} k{key} = {}", tense.pick("now holds", "stored"), format_value(*value))
         }
         ProtocolEvent::Found(keys) => {
-            format!(
-                "{} with {}",
-                tense.pick("begins", "started"),
-                english::count(keys.len(), "key")
-            )
+            let begins = tense.pick("begins", "started");
+            format!("{begins} with {}", english::count(keys.len(), "key"))
         }
         ProtocolEvent::Stored { epoch } => {
             format!("{} the state of epoch {epoch}", tense.pick("replicates", "replicated"))
         }
         _ => String::new(),
+    }
+}
+
+/// Describes a protocol-specific event, which has a name and two numeric arguments. Trailing
+/// arguments that are zero are omitted.
+fn custom_event(node: &str, name: &'static str, arguments: [u64; 2], tense: Tense) -> String {
+    // A name that contains `#` is a template for the whole sentence.
+    if let Some(text) = remark(node, name, arguments) {
+        return text;
+    }
+    let text = format!("{node}: {}", note_text(name));
+    if tense == Tense::Past {
+        return text;
+    }
+    match arguments {
+        [0, 0] => text,
+        [first, 0] => format!("{text} ({})", format_argument(first)),
+        [first, second] => {
+            format!("{text} ({}, {})", format_argument(first), format_argument(second))
+        }
+    }
+}
+
+/// Formats a number that encodes a request as its id, such as `c2#7`, and any other as it is.
+fn format_argument(number: u64) -> String {
+    // A request's id has its client in the high 32 bits, so a smaller number is not an id.
+    match CallId::of_key(number) {
+        Some((client, serial)) if number > u64::from(u32::MAX) => format!("{client}#{serial}"),
+        _ => number.to_string(),
     }
 }
 
@@ -242,18 +287,20 @@ pub(crate) fn describe_delivery(
     summary: &MessageSummary,
     record: &Record,
 ) -> String {
-    let who = record.who.map_or_else(|| "a node".to_owned(), |who| who.to_string());
-    format!("{who} received \"{}\" from {from}", message_label::word(summary, None))
+    let node = record.who.map_or_else(|| "a node".to_owned(), |node| node.to_string());
+    format!("{node} received \"{}\" from {from}", message_label::word(summary, None))
 }
 
 /// Describes a message by its name and first few fields. For a vote, shows the name and whether the
 /// vote was granted.
 pub fn message(summary: &MessageSummary) -> String {
+    // Clients and monitors exchange two messages. A `JUDGEMENT` has a node and a flag that is 1 if
+    // the node is unhealthy. A `REPORT` has a node and a latency in microseconds.
     match summary.values {
         [node, 1, ..] if *summary.kind == JUDGEMENT => return format!("n{node} is unhealthy"),
         [node, ..] if *summary.kind == JUDGEMENT => return format!("n{node} is healthy again"),
-        [node, us, ..] if *summary.kind == REPORT => {
-            return format!("a request to n{node} took {}", span(Span(us)));
+        [node, micros, ..] if *summary.kind == REPORT => {
+            return format!("a request to n{node} took {}", span(Span(micros)));
         }
         _ => {}
     }
@@ -263,12 +310,13 @@ pub fn message(summary: &MessageSummary) -> String {
     if let Some(outcome) = summary.answers() {
         return format!("response: {outcome}");
     }
+
     let name = message_label::word(summary, None);
     if MessageFacts::of(summary, None).is_label_complete {
         return name;
     }
-    let shown = if summary.kind.nature == MessageClass::Probe { 1 } else { 3 };
-    let fields = summary.kind.fields.iter().zip(summary.values).take(shown);
+    let max_fields = if summary.kind.nature == MessageClass::Probe { 1 } else { 3 };
+    let fields = summary.kind.fields.iter().zip(summary.values).take(max_fields);
     let fields: Vec<String> = fields.map(|(field, value)| format!("{field}={value}")).collect();
     if fields.is_empty() { name } else { format!("{name} {}", fields.join(" ")) }
 }
@@ -289,39 +337,33 @@ pub fn withheld(why: DropReason) -> String {
     }
 }
 
-/// Formats the two numeric arguments of a protocol-specific event. A number that encodes a request
-/// is shown as its id, such as `c2#7`. Trailing arguments that are zero are omitted.
-fn format_arguments(numbers: [u64; 2]) -> String {
-    let number = |number: u64| {
-        let call = CallId::of_key(number).filter(|_| number > u64::from(u32::MAX));
-        call.map_or_else(|| number.to_string(), |(client, serial)| format!("{client}#{serial}"))
-    };
-    match numbers {
-        [0, 0] => String::new(),
-        [one, 0] => format!(" ({})", number(one)),
-        [one, two] => format!(" ({}, {})", number(one), number(two)),
-    }
-}
-
 /// Makes trace text easier to read: `c3#9` becomes "c3's request 9", and milliseconds are rounded
 /// up to one decimal place.
 pub fn plain(text: &str) -> String {
-    let word = |word: &str| {
-        let end = word.trim_end_matches(|letter: char| letter.is_ascii_punctuation());
-        let rest = &word[end.len()..];
-        if let Some((client, call)) = end.split_once('#')
-            && client.starts_with('c')
-            && let call = call.split('.').next().unwrap_or_default()
-            && call.parse::<u32>().is_ok()
-        {
-            return format!("{client}'s request {call}{rest}");
+    text.split(' ').map(plain_word).join(" ")
+}
+
+/// Rewrites one word if it is a request's id or a time in milliseconds, and keeps its punctuation.
+fn plain_word(word: &str) -> String {
+    let stem = word.trim_end_matches(|letter: char| letter.is_ascii_punctuation());
+    let punctuation = &word[stem.len()..];
+
+    // A request's id may end with the number of an attempt, as in `c3#9.2`.
+    if let Some((client, numbers)) = stem.split_once('#') {
+        let serial = numbers.split('.').next().unwrap_or_default();
+        if client.starts_with('c') && serial.parse::<u32>().is_ok() {
+            return format!("{client}'s request {serial}{punctuation}");
         }
+    }
+
+    if stem.ends_with("ms")
+        && let Ok(Span(micros)) = Span::parse(stem)
+    {
         // Round up, so that a latency just over its limit is not displayed as equal to the limit.
-        let millis = end.strip_suffix("ms").and_then(|_| Span::parse(end).ok());
-        let rounded = millis.map(|millis| millis.0.next_multiple_of(100) as f64 / 1e3);
-        rounded.map_or_else(|| word.to_owned(), |millis| format!("{millis} ms{rest}"))
-    };
-    text.split(' ').map(word).collect::<Vec<_>>().join(" ")
+        let millis = micros.next_multiple_of(100) as f64 / 1e3;
+        return format!("{millis} ms{punctuation}");
+    }
+    word.to_owned()
 }
 
 #[cfg(test)]

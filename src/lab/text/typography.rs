@@ -1,4 +1,5 @@
-//! The small rules of layout that screens and reports share.
+//! Layout rules that screens and reports share: the characters of a bar chart, and where a line
+//! must not break.
 
 /// A bar of each height, in eighths of a cell.
 pub(crate) const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];

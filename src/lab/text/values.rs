@@ -1,7 +1,17 @@
-//! The names of values in sentences. The rule itself is in `sim::names`.
+//! Names the values that clients write, for use in sentences.
+//!
+//! A value is a large number, such as 1000005. A sentence calls it by a letter (`A`) if a script or
+//! the user wrote it, and else by the number of its write (`w7`). `sim::names` has the full rule.
+//!
+//! Texts from the trace call a value by its client's request instead: `5` for the first client's
+//! fifth request, and `5b` for the second's. `rename` finds the values in such a text and replaces
+//! them.
+
+use itertools::Itertools;
 
 use crate::lab::Session;
 use crate::oracles::finding_facts::Request;
+use crate::sim::client::DELETED;
 use crate::sim::event_and_timer_text::{VALUES_PER_CLIENT, format_value, parse_value};
 use crate::sim::names::{self, Write};
 use crate::sim::{ClientReport, EventKind, Op, Record};
@@ -11,12 +21,14 @@ const WRITES_MAX: usize = 26;
 /// The words after which a text about a request or a finding has a value.
 const BEFORE_VALUE: [&str; 6] = [":=", "read", "written", "value", "order:", "precedes"];
 
-/// The letters of a run, and the values of a few of its writes. The default names values as the
-/// trace does.
+/// The names of a run's values. The default names values as the trace does.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ValueNames {
+    /// The writes whose values are called `A`, `B` and so on.
     lettered: Vec<Write>,
+    /// The number of each value's write.
     numbers: names::Numbers,
+    /// A few further writes that a text may mention, each with its value.
     writes: Vec<(Request, u64)>,
     /// Whether the values are those of a cluster's run. A service graph's values are mere numbers.
     is_of_cluster: bool,
@@ -24,16 +36,15 @@ pub(crate) struct ValueNames {
 
 impl ValueNames {
     pub fn of_run(session: &Session) -> ValueNames {
-        let is_graph = session.scenario().services().is_some();
         ValueNames {
             lettered: session.names().lettered.to_vec(),
             numbers: session.names().numbers.clone(),
             writes: Vec::new(),
-            is_of_cluster: !is_graph,
+            is_of_cluster: session.scenario().services().is_none(),
         }
     }
 
-    /// Adds the writes that `other` remembers.
+    /// Returns these names with the writes that `other` remembers in place of their own.
     pub fn with_writes_of(&self, other: &ValueNames) -> ValueNames {
         ValueNames { writes: other.writes.clone(), ..self.clone() }
     }
@@ -61,6 +72,7 @@ impl ValueNames {
         names::letter(&self.lettered, value)
     }
 
+    /// Returns what a sentence calls a value: `A`, `w7`.
     pub fn name(&self, value: u64) -> String {
         if self.is_of_cluster {
             names::value_name(&self.lettered, &self.numbers, value)
@@ -69,29 +81,35 @@ impl ValueNames {
         }
     }
 
+    /// Lists the lettered and the remembered writes, each with its value.
     fn known_writes(&self) -> impl Iterator<Item = (Request, u64)> {
-        let lettered = self.lettered.iter().filter_map(|(request, it)| Some((*request, (*it)?)));
+        let lettered = self.lettered.iter().filter_map(|write| Some((write.request, write.value?)));
         lettered.chain(self.writes.iter().copied())
     }
 
     pub fn is_known_write(&self, value: u64) -> bool {
-        self.known_writes().any(|it| it.1 == value)
+        self.known_writes().any(|(_, written)| written == value)
     }
 
     pub fn value_of(&self, write: Request) -> Option<u64> {
-        self.known_writes().find(|it| it.0 == write).map(|it| it.1)
+        self.known_writes().find(|&(request, _)| request == write).map(|(_, value)| value)
     }
 
-    /// Returns whether the write of `one` began after that of `other`, if their names say so.
+    /// Returns whether the write of `one` began after that of `other`. Returns false unless both
+    /// values have a number, such as the 7 of `w7`.
     pub fn looks_newer(&self, one: u64, other: u64) -> bool {
-        self.numbers.get(&other).is_some_and(|other| self.numbers.get(&one) > Some(other))
+        match (self.numbers.get(&one), self.numbers.get(&other)) {
+            (Some(one_number), Some(other_number)) => one_number > other_number,
+            _ => false,
+        }
     }
 
     /// Explains the first name such as `w7` that a text has.
     pub fn legend(&self, text: &str) -> Option<String> {
-        let is_named = |value: &u64| text.split([' ', ',', '.']).any(|it| it == self.name(*value));
-        let mut values = self.writes.iter().map(|it| it.1).filter(|it| self.letter(*it).is_none());
-        let number = self.numbers.get(&values.find(is_named)?)?;
+        let is_mentioned = |value| text.split([' ', ',', '.']).any(|word| word == self.name(value));
+        let mut values = self.writes.iter().map(|&(_, value)| value);
+        let value = values.find(|&value| self.letter(value).is_none() && is_mentioned(value))?;
+        let number = self.numbers.get(&value)?;
         Some(format!(
             "w{number} is the value of write {number}. Writes are numbered in the order in which they began."
         ))
@@ -99,10 +117,11 @@ impl ValueNames {
 
     /// Names a request without its id: `the write of B`, or `the request of c1`.
     pub fn request(&self, request: Request) -> String {
+        let (client, _) = request;
         match self.value_of(request) {
-            Some(crate::sim::client::DELETED) => format!("the delete by {}", request.0),
+            Some(DELETED) => format!("the delete by {client}"),
             Some(value) => format!("the write of {}", self.name(value)),
-            None => format!("the request of {}", request.0),
+            None => format!("the request of {client}"),
         }
     }
 
@@ -111,25 +130,42 @@ impl ValueNames {
     ///
     /// A value is recognised after the words in `BEFORE_VALUE`, and in a field `value=1000005`.
     pub fn rename(&self, text: &str) -> String {
-        let all: Vec<&str> = text.split(' ').collect();
-        let words = all.iter().enumerate().map(|(place, &word)| {
-            let is_value = match (&all[..place], &all[place + 1..]) {
-                // A setting, such as `W = 2`.
-                ([.., name, "="], _) => name.len() > 1,
-                ([.., "but"], [next, ..]) => ["had", "precedes"].contains(next),
-                ([.., before], _) => BEFORE_VALUE.contains(before),
-                ([], _) => false,
-            };
-            let field = word.strip_prefix("value=").and_then(|it| it.parse().ok());
-            if let Some(value) = field.filter(|it| *it >= VALUES_PER_CLIENT) {
-                return format!("value={}", self.name(value));
-            }
-            let rest = word.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '+');
-            let name = &word[..word.len() - rest.len()];
-            let value = is_value.then(|| parse_value(name)).flatten();
-            value.map_or_else(|| word.to_owned(), |it| format!("{}{rest}", self.name(it)))
-        });
-        words.collect::<Vec<_>>().join(" ")
+        let words: Vec<&str> = text.split(' ').collect();
+        (0..words.len()).map(|index| self.rename_word(&words, index)).join(" ")
+    }
+
+    /// Returns the word at `index`, with the run's name for its value if it has one.
+    fn rename_word(&self, words: &[&str], index: usize) -> String {
+        let word = words[index];
+        // In a message's field, a number below `VALUES_PER_CLIENT` is not a client's value.
+        if let Some(number) = word.strip_prefix("value=")
+            && let Ok(value) = number.parse::<u64>()
+            && value >= VALUES_PER_CLIENT
+        {
+            return format!("value={}", self.name(value));
+        }
+
+        // Split off trailing punctuation: `5b,` has the stem `5b`.
+        let suffix = word.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '+');
+        let stem = &word[..word.len() - suffix.len()];
+        if is_place_of_value(&words[..index], &words[index + 1..])
+            && let Some(value) = parse_value(stem)
+        {
+            return format!("{}{suffix}", self.name(value));
+        }
+        word.to_owned()
+    }
+}
+
+/// Returns whether the word between `before` and `after` is in the place of a value.
+fn is_place_of_value(before: &[&str], after: &[&str]) -> bool {
+    match before {
+        // `k1 = 5` has a value, but `W = 2` is a setting.
+        [.., name, "="] => name.len() > 1,
+        // The oracles write "but 20 had already been written" and "but 9 precedes 7".
+        [.., "but"] => matches!(after, ["had" | "precedes", ..]),
+        [.., previous] => BEFORE_VALUE.contains(previous),
+        [] => false,
     }
 }
 

@@ -1,5 +1,13 @@
-//! Trace records as the entries of a sequence diagram.
+//! Reads trace records as the entries of a sequence diagram.
+//!
+//! A [`DiagramEntry`] is a message, or an event such as a crash or a timeout. [`exchange`]
+//! reads one record. [`read`] lists the entries for manual mode, in which the clock is stopped and
+//! the user or a script delivers, holds or drops each message.
+//!
+//! A *sentence* is one such command, and the session's *director* carries them out. Its `begun`
+//! list has each command that has started, with the first record that followed.
 
+use super::navigation;
 use super::pair_sends_and_deliveries::{DropPoint, drop_location};
 use crate::lab::Session;
 use crate::lab::text::message_fields::ArrowLabel;
@@ -9,174 +17,231 @@ use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::script::Sentence;
 use crate::sim::{
     Address, EventId, EventKind, FaultId, FaultPrimitive, Lie, ProcessState, ProtocolEvent, Record,
+    Span,
 };
 
 /// The number of records that are read, which is more than any screen shows.
 const RECORDS_MAX: usize = 2_000;
 
+/// What has become of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum End {
     Delivered,
     Lost(DropPoint),
     InFlight,
+    /// The user or a script is holding it back.
     Held,
 }
 
 /// A message at its arrival, or something that happened to a node or client.
 #[derive(Clone, Debug)]
-pub(crate) struct Exchange {
+pub(crate) struct DiagramEntry {
     /// Its record. For a waiting message, this is the id that the next record will have.
-    pub at: EventId,
-    /// The sender of a message.
-    pub who: Address,
-    pub what: What,
+    pub record: EventId,
+    /// The sender of a message, or the node or client of an event.
+    pub source: Address,
+    pub kind: EntryKind,
     pub label: ArrowLabel,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum What {
-    Message(Passage),
-    Life(ProcessState),
+pub(crate) enum EntryKind {
+    Message(MessageRoute),
+    /// The node has crashed, paused or started to run again.
+    ProcessState(ProcessState),
     Timeout,
     /// The node has become the leader.
-    Leads,
+    Elected,
     Other,
 }
 
-/// The way of a message.
+/// A message's path from its sender to its receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Passage {
+pub(crate) struct MessageRoute {
     pub to: Address,
     pub end: End,
     pub sent: EventId,
-    /// Whether its time on the way matters: it was held, took longer than the network ever does by
+    /// Whether its time in flight matters: it was held, took longer than the network ever does by
     /// itself, or is a write that overlaps another request.
     pub is_delayed: bool,
 }
 
-impl Exchange {
-    pub fn event(at: EventId, who: Address, what: What, text: String) -> Exchange {
-        Exchange { at, who, what, label: ArrowLabel::plain(text) }
+impl DiagramEntry {
+    pub fn event(at: EventId, who: Address, what: EntryKind, text: String) -> DiagramEntry {
+        DiagramEntry { record: at, source: who, kind: what, label: ArrowLabel::plain(text) }
     }
 
-    pub const fn passage(&self) -> Option<Passage> {
-        if let What::Message(passage) = self.what { Some(passage) } else { None }
+    /// Returns the route of the entry's message, if it is one.
+    pub const fn passage(&self) -> Option<MessageRoute> {
+        if let EntryKind::Message(route) = self.kind { Some(route) } else { None }
     }
 
     /// Lists its sender and its receiver, or just its node.
-    pub fn members(&self) -> impl Iterator<Item = Address> + use<> {
-        [self.who].into_iter().chain(self.passage().map(|it| it.to))
+    pub fn participants(&self) -> impl Iterator<Item = Address> + use<> {
+        let receiver = self.passage().map(|route| route.to);
+        [Some(self.source), receiver].into_iter().flatten()
     }
 
-    /// Returns the earliest record that it stands for.
+    /// Returns its earliest record: the send of a message, or else its only record.
     pub fn first(&self) -> EventId {
-        self.passage().map_or(self.at, |it| it.sent)
+        self.passage().map_or(self.record, |route| route.sent)
     }
 }
 
-fn message(session: &Session, record: &Record, values: &ValueNames) -> Option<Exchange> {
-    let cause = |place: usize| session.record(record.because.get(place)?.id());
+/// Lists what has happened since the clock stopped, and then the messages that are still held or in
+/// flight.
+pub(crate) fn read(session: &Session) -> Vec<DiagramEntry> {
+    let values = ValueNames::of_run(session);
+    let first = first_record_since_stop(session);
+
+    let recent = session.newest_records().take_while(|record| record.id >= first).take(RECORDS_MAX);
+    let mut entries: Vec<DiagramEntry> = recent
+        .filter_map(|record| {
+            exchange(session, record, &values).or_else(|| conclusion(session, record))
+        })
+        .collect();
+    entries.reverse();
+    entries.extend(waiting_messages(session, &values));
+    mark_overtaken(session, &mut entries);
+
+    // A message from before the clock stopped may have outlived its sender, so show that crash too.
+    let oldest = entries.iter().map(DiagramEntry::first).min().unwrap_or(first);
+    for id in (oldest.0..first.0).rev().take(RECORDS_MAX) {
+        if let Some(record) = session.record(EventId(id))
+            && matches!(record.what, EventKind::Life(_))
+            && let Some(entry) = exchange(session, record, &values)
+        {
+            entries.insert(0, entry);
+        }
+    }
+    entries
+}
+
+/// Returns the first record since the clock last stopped, or else since the script's first line.
+fn first_record_since_stop(session: &Session) -> EventId {
+    let Some(director) = session.director() else { return session.next_record() };
+    let last_stop = director.begun.iter().rfind(|(line, _)| line.sentence == Sentence::StopClock);
+    match last_stop.or(director.begun.first()) {
+        Some((_, first)) => *first,
+        None => session.next_record(),
+    }
+}
+
+/// Returns an entry for each message that is held or in flight.
+fn waiting_messages(session: &Session, values: &ValueNames) -> Vec<DiagramEntry> {
+    let mut entries = Vec::new();
+    for message in session.waiting() {
+        let end = if message.is_held { End::Held } else { End::InFlight };
+        let route =
+            MessageRoute { to: message.to, end, sent: message.sent, is_delayed: message.is_held };
+        entries.push(DiagramEntry {
+            record: session.next_record(),
+            source: message.from,
+            kind: EntryKind::Message(route),
+            label: session.arrow_label(message.sent, &message.detail, values),
+        });
+    }
+    entries
+}
+
+/// Marks the messages that were in flight when the user delivered a later one out of turn. That
+/// takes no time, so nothing else shows that they are late.
+fn mark_overtaken(session: &Session, entries: &mut [DiagramEntry]) {
+    // The latest send among the messages that were delivered out of turn so far.
+    let mut overtaker: Option<EventId> = None;
+    for entry in entries {
+        let EntryKind::Message(route) = &mut entry.kind else { continue };
+        route.is_delayed |= overtaker > Some(route.sent);
+        if route.end == End::Delivered && is_delivered_on_command(session, entry.record) {
+            overtaker = overtaker.max(Some(route.sent));
+        }
+    }
+}
+
+/// Returns whether the user or a script asked for the delivery in the record `arrival`.
+fn is_delivered_on_command(session: &Session, arrival: EventId) -> bool {
+    let Some(director) = session.director() else { return false };
+    let mut lines = director.begun.iter();
+    lines.any(|(line, first)| *first == arrival && matches!(line.sentence, Sentence::Deliver(_)))
+}
+
+/// Returns the entry for a record, if it is a message's arrival, a change of process state, a
+/// timeout or an election win.
+pub(crate) fn exchange(
+    session: &Session,
+    record: &Record,
+    values: &ValueNames,
+) -> Option<DiagramEntry> {
+    let (what, text) = match &record.what {
+        EventKind::Life(state @ ProcessState::Down) => (EntryKind::ProcessState(*state), "crashed"),
+        EventKind::Life(state @ ProcessState::Paused) => {
+            (EntryKind::ProcessState(*state), "paused")
+        }
+        EventKind::Life(state @ ProcessState::Up) => {
+            (EntryKind::ProcessState(*state), "runs again")
+        }
+        // Skip the timer that begins a client's next request, and any timer that changed nothing.
+        EventKind::Fired { timer }
+            if TimerPurpose::of(timer) != Some(TimerPurpose::Arrival)
+                && may_have_effect(session, record) =>
+        {
+            (EntryKind::Timeout, timer_title(timer))
+        }
+        // `is_alone` means a role that only one node should have: leader or primary.
+        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+            (EntryKind::Elected, session.scenario().protocol.entry().words.role(*role))
+        }
+        _ => return message(session, record, values),
+    };
+    Some(DiagramEntry::event(record.id, record.who?, what, text.to_owned()))
+}
+
+/// Returns whether the next record is an immediate effect of `record`, or does not exist yet.
+fn may_have_effect(session: &Session, record: &Record) -> bool {
+    let Some(next) = session.record(EventId(record.id.0 + 1)) else { return true };
+    next.at == record.at && next.because.iter().any(|cause| cause.id() == record.id)
+}
+
+/// Returns the entry for a message, if `record` is its delivery or loss.
+fn message(session: &Session, record: &Record, values: &ValueNames) -> Option<DiagramEntry> {
     let (EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. }) =
         &record.what
     else {
         return None;
     };
-    let (from, end) = (*from, end(session, record)?);
-    let sent = record.because.first().map_or(record.id, |it| it.id());
-    let usual = session.scenario().network.longest_latency();
-    let is_slow = cause(0).is_none_or(|it| record.at.since(it.at).0 > 2 * usual.0);
+    let end = end(session, record)?;
+    let sent = record.because.first().map_or(record.id, |cause| cause.id());
+
+    // A message whose send is no longer in memory counts as slow.
+    let is_slow = navigation::cause(session, record)
+        .is_none_or(|send| is_unusually_slow(session, record.at.since(send.at)));
+    // In a scripted run, a delivery with a second cause was held.
     let was_held = end == End::Delivered && record.because.len() > 1 && session.has_sentences();
-    let passage = Passage { to: record.who?, end, sent, is_delayed: is_slow || was_held };
+    let route = MessageRoute { to: record.who?, end, sent, is_delayed: is_slow || was_held };
+
     let label = session.arrow_label(sent, detail, values);
-    Some(Exchange { at: record.id, who: from, what: What::Message(passage), label })
+    Some(DiagramEntry { record: record.id, source: *from, kind: EntryKind::Message(route), label })
 }
 
-pub(crate) fn exchange(
-    session: &Session,
-    record: &Record,
-    values: &ValueNames,
-) -> Option<Exchange> {
-    let has_effect = || {
-        session.record(EventId(record.id.0 + 1)).is_none_or(|next| {
-            next.because.iter().any(|it| it.id() == record.id) && next.at == record.at
-        })
-    };
-    let (what, text) = match &record.what {
-        EventKind::Life(state @ ProcessState::Down) => (What::Life(*state), "crashed"),
-        EventKind::Life(state @ ProcessState::Paused) => (What::Life(*state), "paused"),
-        EventKind::Life(state @ ProcessState::Up) => (What::Life(*state), "runs again"),
-        EventKind::Fired { timer }
-            if TimerPurpose::of(timer) != Some(TimerPurpose::Arrival) && has_effect() =>
-        {
-            (What::Timeout, timer_title(timer))
-        }
-        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
-            (What::Leads, session.scenario().protocol.entry().words.role(*role))
-        }
-        _ => return message(session, record, values),
-    };
-    Some(Exchange::event(record.id, record.who?, what, text.to_owned()))
+/// Returns whether a message took over twice as long as the network does without a fault.
+pub(super) fn is_unusually_slow(session: &Session, latency: Span) -> bool {
+    latency.0 > 2 * session.scenario().network.longest_latency().0
 }
 
 /// Reads a conclusion that a node has drawn, and that no message of its own shows.
-fn conclusion(session: &Session, record: &Record) -> Option<Exchange> {
+fn conclusion(session: &Session, record: &Record) -> Option<DiagramEntry> {
     let EventKind::Noted(event) = &record.what else { return None };
-    // A node that suspects its leader calls an election, which shows.
-    let only_detects = session.facts().leadership == Leadership::None;
+    // A node that suspects its leader starts an election, whose messages show the suspicion.
+    let is_leaderless = session.facts().leadership == Leadership::None;
     let text = match event {
-        ProtocolEvent::Suspects(node) if only_detects => format!("suspects {node}"),
-        ProtocolEvent::Trusts(node) if only_detects => format!("trusts {node} again"),
+        ProtocolEvent::Suspects(node) if is_leaderless => format!("suspects {node}"),
+        ProtocolEvent::Trusts(node) if is_leaderless => format!("trusts {node} again"),
         ProtocolEvent::Buries(node) => format!("declares {node} dead"),
         ProtocolEvent::TransactionEnded { commit: true, .. } => "commits".to_owned(),
         ProtocolEvent::TransactionEnded { commit: false, .. } => "aborts".to_owned(),
         _ => return None,
     };
-    Some(Exchange::event(record.id, record.who?, What::Other, text))
-}
-
-/// Marks the messages that were on their way when the user delivered a later one out of turn. That
-/// takes no time, so nothing else shows that they are late.
-fn mark_overtaken(all: &mut [Exchange], is_out_of_turn: impl Fn(EventId) -> bool) {
-    let mut overtaker: Option<EventId> = None;
-    for exchange in all {
-        let What::Message(passage) = &mut exchange.what else { continue };
-        passage.is_delayed |= overtaker > Some(passage.sent);
-        if passage.end == End::Delivered && is_out_of_turn(exchange.at) {
-            overtaker = overtaker.max(Some(passage.sent));
-        }
-    }
-}
-
-/// Lists what has happened since the clock stopped, and then each of `Session::waiting`.
-pub(crate) fn read(session: &Session) -> Vec<Exchange> {
-    let begun = session.director().map_or(&[][..], |it| &it.begun);
-    let stop = begun.iter().rfind(|(cue, _)| cue.sentence == Sentence::Stop).or(begun.first());
-    let (values, waiting) = (ValueNames::of_run(session), session.waiting());
-    let first = stop.map_or(session.next_record(), |(_, first)| *first);
-    let recent = session.newest_records().take_while(|it| it.id >= first).take(RECORDS_MAX);
-    let mut all: Vec<Exchange> = recent
-        .filter_map(|it| exchange(session, it, &values).or_else(|| conclusion(session, it)))
-        .collect();
-    all.reverse();
-    all.extend(waiting.iter().map(|it| {
-        let end = if it.is_held { End::Held } else { End::InFlight };
-        let what = What::Message(Passage { to: it.to, end, sent: it.sent, is_delayed: it.is_held });
-        let label = session.arrow_label(it.sent, &it.detail, &values);
-        Exchange { at: session.next_record(), who: it.from, what, label }
-    }));
-    mark_overtaken(&mut all, |at| {
-        begun
-            .iter()
-            .any(|(cue, first)| *first == at && matches!(cue.sentence, Sentence::Deliver(_)))
-    });
-    // A message from before the clock stopped may have outlived its sender.
-    let oldest = all.iter().map(Exchange::first).min().unwrap_or(first);
-    let earlier = (oldest.0..first.0).rev().take(RECORDS_MAX).map(EventId);
-    let lives = earlier.filter_map(|id| session.record(id));
-    for record in lives.filter(|it| matches!(it.what, EventKind::Life(_))) {
-        all.splice(0..0, exchange(session, record, &values));
-    }
-    all
+    Some(DiagramEntry::event(record.id, record.who?, EntryKind::Other, text))
 }
 
 /// Lists the faults that have altered the message which the record `sent` sent to `to`.
@@ -185,21 +250,27 @@ pub(crate) fn forgers(
     sent: EventId,
     to: Address,
 ) -> impl Iterator<Item = FaultId> {
-    let causes = session.record(sent).into_iter().flat_map(|it| it.because.iter().skip(1));
-    causes.filter_map(move |cause| {
-        let EventKind::Pulled { fault, lever } = &session.record(cause.id())?.what else {
-            return None;
-        };
-        let alters = match **lever {
-            FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
-            // An equivocating node tells each peer something else, but its clients the truth.
-            FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } => to.is_node(),
-            FaultPrimitive::Lie { .. } | FaultPrimitive::Corrupt { .. } => true,
-            FaultPrimitive::Content { .. } => true,
-            _ => false,
-        };
-        alters.then_some(*fault)
+    // Skip the send's first cause, which is the event that its node was handling. A fault is among
+    // the others as a `Pulled` record, which says what the fault did.
+    let causes = session.record(sent).into_iter().flat_map(|send| send.because.iter().skip(1));
+    causes.filter_map(move |cause| match &session.record(cause.id())?.what {
+        EventKind::Pulled { fault, lever: primitive } if alters_message(primitive, to) => {
+            Some(*fault)
+        }
+        _ => None,
     })
+}
+
+fn alters_message(primitive: &FaultPrimitive, receiver: Address) -> bool {
+    match primitive {
+        FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
+        // An equivocating node tells each peer something else, but its clients the truth.
+        FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } => receiver.is_node(),
+        FaultPrimitive::Lie { .. }
+        | FaultPrimitive::Corrupt { .. }
+        | FaultPrimitive::Content { .. } => true,
+        _ => false,
+    }
 }
 
 /// Returns how a message's journey ended, if `record` ends one.
@@ -207,8 +278,9 @@ pub(crate) fn end(session: &Session, record: &Record) -> Option<End> {
     match record.what {
         EventKind::Delivered { .. } => Some(End::Delivered),
         EventKind::Withheld { why, .. } => {
-            let cause = record.because.get(1).and_then(|it| session.record(it.id()));
-            Some(End::Lost(drop_location(why, cause)))
+            // The first cause is the send, and the second is the fault, if any.
+            let fault = record.because.get(1).and_then(|cause| session.record(cause.id()));
+            Some(End::Lost(drop_location(why, fault)))
         }
         _ => None,
     }

@@ -1,10 +1,20 @@
 //! The lasting states of each node over a part of the trace: crashed, paused, in doubt or leading.
+//!
+//! A sequence diagram draws these on the nodes' lifelines. It shows only a part of the trace, so
+//! the states at its start are reconstructed from the session's milestones and the oracles'
+//! findings. A node is *in doubt* while it has voted to commit a transaction and does not know the
+//! outcome.
+//!
+//! A *milestone* is a notable event that the session has indexed, such as an election or a crash.
+//! [`StateHistory::between`] builds a whole history. To build one record by record, start with
+//! [`StateHistory::up_to`] and call [`StateHistory::observe`].
 
 use std::collections::BTreeSet;
 
 use crate::lab::{MilestoneEvent, Session};
 use crate::oracles::Subject;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::oracles::errors::stale_leader;
+use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallId, DecisionKind, EventId, EventKind, Instant, ProcessState, ProtocolEvent,
     Record, Span,
@@ -21,9 +31,9 @@ const SIGNALS_MAX: usize = 2_000;
 /// Number of records before a history that are searched for votes on transactions.
 const VOTES_LOOKBACK: u32 = 2_000;
 
-/// The state that a lifeline shows. If several hold, it is the first of them.
+/// The state that a lifeline shows. If several hold, [`StateHistory::lasting`] picks one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lasting {
+pub(crate) enum LifelineState {
     Crashed,
     Paused,
     /// It is in doubt, and something has gone wrong since it voted.
@@ -43,34 +53,75 @@ pub(crate) struct NodeState {
     /// The event at which the node became leader, if it still considers itself leader.
     pub(crate) leader_since: Option<EventId>,
     /// `InDoubt` or `Stuck`, if it is either.
-    doubt: Option<Lasting>,
+    doubt: Option<LifelineState>,
 }
 
 /// The history of state changes of every node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StateHistory {
     changes: SmallMap<Address, Vec<(EventId, NodeState)>>,
-    /// The transactions in which each node is in doubt, and since when it has been.
-    doubts: SmallMap<Address, (BTreeSet<CallId>, Instant)>,
+    doubts: SmallMap<Address, Doubts>,
+}
+
+/// The transactions in which one node is in doubt.
+#[derive(Clone, Debug, Default)]
+struct Doubts {
+    transactions: BTreeSet<CallId>,
+    last_vote: Instant,
+}
+
+/// A change of a node's state before the start of a history.
+struct EarlierChange {
+    record: EventId,
+    node: Address,
+    kind: ChangeKind,
+}
+
+#[derive(Clone, Copy)]
+enum ChangeKind {
+    Process(ProcessState),
+    Elected,
+    /// An oracle found that the node is a stale leader.
+    FoundStale,
+    /// That oracle cleared its finding.
+    NoLongerStale,
+}
+
+impl ChangeKind {
+    /// Returns the order in which the changes of one record apply.
+    const fn order(self) -> u8 {
+        match self {
+            ChangeKind::Process(_) | ChangeKind::Elected => 0,
+            ChangeKind::FoundStale => 1,
+            ChangeKind::NoLongerStale => 2,
+        }
+    }
 }
 
 impl StateHistory {
     /// Starts a history with the nodes' states just before the record `first`.
     pub(crate) fn up_to(session: &Session, first: EventId) -> StateHistory {
+        let mut changes = changes_in_milestones(session, first);
+        changes.extend(changes_in_findings(session, first));
+        changes.sort_by_key(|change| (change.record, change.kind.order(), change.node));
+
         let mut history = StateHistory::default();
-        history.read_earlier(session, first);
+        for change in &changes {
+            history.apply_earlier(change);
+        }
         history
     }
 
     /// Reads the history of the records from `first` up to `last`.
     pub(crate) fn between(session: &Session, first: EventId, last: EventId) -> StateHistory {
         let mut history = StateHistory::up_to(session, first);
-        // Milestones do not record votes, which come only shortly before.
-        let start = if session.facts().runs_transactions { VOTES_LOOKBACK } else { 0 };
-        let records = (first.0.saturating_sub(start)..=last.0).map(EventId);
-        for record in records.filter_map(|id| session.record(id)) {
+        // Milestones do not record votes on transactions, so also read the records shortly before
+        // `first` for those. Date what they change to the last record before `first`.
+        let lookback = if session.facts().runs_transactions { VOTES_LOOKBACK } else { 0 };
+        let ids = (first.0.saturating_sub(lookback)..=last.0).map(EventId);
+        for record in ids.filter_map(|id| session.record(id)) {
             if record.id < first {
-                history.observe_doubt(record, EventId(first.0.saturating_sub(1)));
+                history.observe_doubts(record, EventId(first.0.saturating_sub(1)));
             } else {
                 history.observe(record);
             }
@@ -78,171 +129,204 @@ impl StateHistory {
         history
     }
 
+    /// Extends the history by the next record.
     pub(crate) fn observe(&mut self, record: &Record) {
-        match (record.who, &record.what) {
-            (Some(who), EventKind::Life(process_state)) => {
-                self.set_process_state(who, record.id, *process_state);
+        let Some(node) = record.who else { return };
+        match &record.what {
+            EventKind::Life(process_state) => {
+                self.set_process_state(node, record.id, *process_state);
             }
-            (Some(who), EventKind::Noted(ProtocolEvent::Role { role, .. })) => {
-                self.set_leader(who, record.id, role.is_alone());
+            // `is_alone` means a role that only one node should have: leader or primary.
+            EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+                self.start_leading(node, record.id);
             }
+            EventKind::Noted(ProtocolEvent::Role { .. }) => self.stop_leading(node, record.id),
             _ => {}
         }
-        self.observe_doubt(record, record.id);
-    }
-
-    /// Notes what a record changes about transactions, as of the record `id`.
-    fn observe_doubt(&mut self, record: &Record, id: EventId) {
-        let Some(who) = record.who else { return };
-        let own = match record.what {
-            EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
-                let (open, since) = self.doubts.entry(who).or_default();
-                open.insert(transaction);
-                *since = record.at;
-                Some(self.last(who).doubt.or(Some(Lasting::InDoubt)))
-            }
-            EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
-                let (open, _) = self.doubts.entry(who).or_default();
-                open.remove(&transaction);
-                open.is_empty().then_some(None)
-            }
-            // A node that restarts reports its votes again.
-            EventKind::Life(ProcessState::Down) => self.doubts.remove(&who).map(|_| None),
-            _ => match record.decision() {
-                Some((_, it)) if matches!(it.kind, DecisionKind::StaysInDoubt(_)) => {
-                    Some(Some(Lasting::Stuck))
-                }
-                _ => None,
-            },
-        };
-        if let Some(doubt) = own {
-            self.record_change(who, id, NodeState { doubt, ..self.last(who) });
-        }
-        let is_trouble = matches!(record.what, EventKind::Life(_) | EventKind::Withheld { .. });
-        let stuck = self.doubts.iter().filter(|(_, (open, since))| {
-            !open.is_empty() && (is_trouble || record.at.since(*since) > DOUBT_USUAL)
-        });
-        for node in stuck.map(|(node, _)| *node).collect::<Vec<_>>() {
-            self.record_change(
-                node,
-                id,
-                NodeState { doubt: Some(Lasting::Stuck), ..self.last(node) },
-            );
-        }
+        self.observe_doubts(record, record.id);
     }
 
     /// Returns the lasting state of a node just after a record.
-    pub(crate) fn lasting(&self, who: Address, id: EventId) -> Option<Lasting> {
-        let state = self.after(who, id);
+    pub(crate) fn lasting(&self, node: Address, id: EventId) -> Option<LifelineState> {
+        let state = self.after(node, id);
         match state.process_state {
-            ProcessState::Down => Some(Lasting::Crashed),
-            ProcessState::Paused => Some(Lasting::Paused),
-            ProcessState::Up if self.is_stale(who, id) => Some(Lasting::StaleLeader),
-            ProcessState::Up => state.doubt.or(state.leader_since.map(|_| Lasting::Leads)),
-        }
-    }
-
-    /// Reconstructs the state before record `first` from elections, process state changes and the
-    /// oracles' stale-leader findings.
-    fn read_earlier(&mut self, session: &Session, first: EventId) {
-        let milestones = session.milestones().rev().skip_while(|one| one.record >= first);
-        let transitions = milestones.take(MILESTONES_MAX).filter_map(|one| match one.what {
-            MilestoneEvent::Leads { who, .. } => Some((one.record, 0, who, None)),
-            MilestoneEvent::Life(who, process_state) => {
-                Some((one.record, 0, who, Some(process_state)))
-            }
-            _ => None,
-        });
-        let reports = session.signals_before(first).take(SIGNALS_MAX).filter_map(|signal| {
-            let (Subject::Node(who), "stale leader") = (signal.subject(), signal.property()) else {
-                return None;
-            };
-            let order = if signal.raised().is_some() { 1 } else { 2 };
-            Some((signal.event(), order, who, None))
-        });
-        let mut changes: Vec<_> = transitions.chain(reports).collect();
-        changes.order_by_key(|(id, order, who, _)| (*id, *order, *who));
-        for (id, order, who, process_state) in changes {
-            match (process_state, order) {
-                (Some(process_state), _) => self.set_process_state(who, id, process_state),
-                (None, 0) => {
-                    let others: Vec<Address> = self.changes.keys().copied().collect();
-                    others.into_iter().for_each(|other| self.set_leader(other, id, false));
-                    self.set_leader(who, id, true);
-                }
-                (None, 1) => {
-                    // An oracle found that `who` is a stale leader, meaning that it never stepped
-                    // down. The later election cleared its `leader_since`, so restore that value.
-                    let led = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
-                    let leader_since =
-                        led.iter().rev().find_map(|(_, state)| state.leader_since).or(Some(id));
-                    self.record_change(who, id, NodeState { leader_since, ..self.last(who) });
-                }
-                (None, _) => self.set_leader(who, id, false),
-            }
-        }
-    }
-
-    fn set_process_state(&mut self, who: Address, id: EventId, process_state: ProcessState) {
-        let old = self.last(who);
-        self.record_change(
-            who,
-            id,
-            NodeState {
-                process_state,
-                leader_since: old.leader_since.filter(|_| process_state != ProcessState::Down),
-                ..old
-            },
-        );
-    }
-
-    fn set_leader(&mut self, who: Address, id: EventId, leader_since: bool) {
-        let old = self.last(who);
-        let leader_since = leader_since.then(|| old.leader_since.unwrap_or(id));
-        self.record_change(who, id, NodeState { leader_since, ..old });
-    }
-
-    fn last(&self, who: Address) -> NodeState {
-        self.changes
-            .get(&who)
-            .and_then(|all| all.last())
-            .map_or_else(NodeState::default, |last| last.1)
-    }
-
-    fn record_change(&mut self, who: Address, id: EventId, new: NodeState) {
-        if new != self.last(who) {
-            self.changes.entry(who).or_default().push((id, new));
+            ProcessState::Down => Some(LifelineState::Crashed),
+            ProcessState::Paused => Some(LifelineState::Paused),
+            ProcessState::Up if self.is_stale(node, id) => Some(LifelineState::StaleLeader),
+            ProcessState::Up => state.doubt.or(state.leader_since.map(|_| LifelineState::Leads)),
         }
     }
 
     /// Returns a node's state immediately after a record.
-    pub(crate) fn after(&self, who: Address, id: EventId) -> NodeState {
-        self.find(who, |changed| changed <= id)
+    pub(crate) fn after(&self, node: Address, id: EventId) -> NodeState {
+        let latest = self.changes_of(node).iter().rfind(|(changed, _)| *changed <= id);
+        latest.map(|(_, state)| *state).unwrap_or_default()
+    }
+
+    /// Returns a node's state immediately before a record.
+    pub(crate) fn before(&self, node: Address, id: EventId) -> NodeState {
+        let latest = self.changes_of(node).iter().rfind(|(changed, _)| *changed < id);
+        latest.map(|(_, state)| *state).unwrap_or_default()
     }
 
     /// Returns the latest state other than running that a node has had since a record.
-    pub(crate) fn left_since(&self, who: Address, first: EventId) -> Option<ProcessState> {
-        let changes = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
-        let since = changes.iter().rev().take_while(|it| it.0 >= first).map(|it| it.1);
-        let mut states = since.chain([self.before(who, first)]).map(|it| it.process_state);
-        states.find(|it| *it != ProcessState::Up)
+    pub(crate) fn last_stop_since(&self, node: Address, first: EventId) -> Option<ProcessState> {
+        let newest_first = self.changes_of(node).iter().rev();
+        newest_first
+            .take_while(|(changed, _)| *changed >= first)
+            .map(|(_, state)| state.process_state)
+            .chain([self.before(node, first).process_state])
+            .find(|state| *state != ProcessState::Up)
     }
 
     /// Returns whether a node considers itself leader although another was elected after it.
-    fn is_stale(&self, who: Address, id: EventId) -> bool {
-        let since = self.after(who, id).leader_since;
+    fn is_stale(&self, node: Address, id: EventId) -> bool {
+        let since = self.after(node, id).leader_since;
         since.is_some()
             && self.changes.keys().any(|other| self.after(*other, id).leader_since > since)
     }
 
-    /// Returns a node's state immediately before a record.
-    pub(crate) fn before(&self, who: Address, id: EventId) -> NodeState {
-        self.find(who, |changed| changed < id)
+    fn apply_earlier(&mut self, change: &EarlierChange) {
+        let EarlierChange { record, node, kind } = *change;
+        match kind {
+            ChangeKind::Process(state) => self.set_process_state(node, record, state),
+            ChangeKind::Elected => {
+                // Assume that the previous leader stepped down. `FoundStale` corrects that if it
+                // did not.
+                let others: Vec<Address> = self.changes.keys().copied().collect();
+                for other in others {
+                    self.stop_leading(other, record);
+                }
+                self.start_leading(node, record);
+            }
+            ChangeKind::FoundStale => {
+                // The node never stepped down. The later election cleared its `leader_since`, so
+                // restore that value.
+                let mut newest_first = self.changes_of(node).iter().rev();
+                let elected = newest_first.find_map(|(_, state)| state.leader_since);
+                let leader_since = Some(elected.unwrap_or(record));
+                self.record_change(node, record, NodeState { leader_since, ..self.last(node) });
+            }
+            ChangeKind::NoLongerStale => self.stop_leading(node, record),
+        }
     }
 
-    fn find(&self, who: Address, fits: impl Fn(EventId) -> bool) -> NodeState {
-        let changes = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
-        let last = changes.iter().rev().find(|(changed, _)| fits(*changed));
-        last.map_or_else(NodeState::default, |(_, state)| *state)
+    /// Applies what a record changes about transactions, and dates the changes to the record `id`.
+    fn observe_doubts(&mut self, record: &Record, id: EventId) {
+        let Some(node) = record.who else { return };
+        match record.what {
+            EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
+                let doubts = self.doubts.entry(node).or_default();
+                doubts.transactions.insert(transaction);
+                doubts.last_vote = record.at;
+                if self.last(node).doubt.is_none() {
+                    self.set_doubt(node, id, Some(LifelineState::InDoubt));
+                }
+            }
+            EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
+                let doubts = self.doubts.entry(node).or_default();
+                doubts.transactions.remove(&transaction);
+                if doubts.transactions.is_empty() {
+                    self.set_doubt(node, id, None);
+                }
+            }
+            // Forget a crashed node's votes, because it reports them again when it restarts.
+            EventKind::Life(ProcessState::Down) => {
+                let forgotten = self.doubts.remove(&node);
+                if forgotten.is_some() {
+                    self.set_doubt(node, id, None);
+                }
+            }
+            _ if is_staying_in_doubt(record) => {
+                self.set_doubt(node, id, Some(LifelineState::Stuck));
+            }
+            _ => {}
+        }
+
+        for stuck in self.stuck_nodes(record) {
+            self.set_doubt(stuck, id, Some(LifelineState::Stuck));
+        }
     }
+
+    /// Lists the nodes in doubt that have waited unusually long by the time of `record`. If that is
+    /// a lost message or a change of process state, lists all nodes in doubt.
+    fn stuck_nodes(&self, record: &Record) -> Vec<Address> {
+        let is_disruption = matches!(record.what, EventKind::Life(_) | EventKind::Withheld { .. });
+        let stuck = self.doubts.iter().filter(|(_, doubts)| {
+            let is_overdue = record.at.since(doubts.last_vote) > DOUBT_USUAL;
+            !doubts.transactions.is_empty() && (is_disruption || is_overdue)
+        });
+        stuck.map(|(node, _)| *node).collect()
+    }
+
+    fn set_doubt(&mut self, node: Address, id: EventId, doubt: Option<LifelineState>) {
+        self.record_change(node, id, NodeState { doubt, ..self.last(node) });
+    }
+
+    fn set_process_state(&mut self, node: Address, id: EventId, process_state: ProcessState) {
+        let mut state = NodeState { process_state, ..self.last(node) };
+        if process_state == ProcessState::Down {
+            state.leader_since = None;
+        }
+        self.record_change(node, id, state);
+    }
+
+    fn start_leading(&mut self, node: Address, id: EventId) {
+        let mut state = self.last(node);
+        state.leader_since.get_or_insert(id);
+        self.record_change(node, id, state);
+    }
+
+    fn stop_leading(&mut self, node: Address, id: EventId) {
+        self.record_change(node, id, NodeState { leader_since: None, ..self.last(node) });
+    }
+
+    fn record_change(&mut self, node: Address, id: EventId, state: NodeState) {
+        if state != self.last(node) {
+            self.changes.entry(node).or_default().push((id, state));
+        }
+    }
+
+    fn last(&self, node: Address) -> NodeState {
+        self.changes_of(node).last().map(|(_, state)| *state).unwrap_or_default()
+    }
+
+    fn changes_of(&self, node: Address) -> &[(EventId, NodeState)] {
+        self.changes.get(&node).map_or(&[], Vec::as_slice)
+    }
+}
+
+/// Lists the elections and process state changes before the record `first`, newest first.
+fn changes_in_milestones(session: &Session, first: EventId) -> Vec<EarlierChange> {
+    let milestones = session.milestones().rev().skip_while(|milestone| milestone.record >= first);
+    let mut changes = Vec::new();
+    for milestone in milestones.take(MILESTONES_MAX) {
+        let (node, kind) = match milestone.what {
+            MilestoneEvent::Leads { who: leader, .. } => (leader, ChangeKind::Elected),
+            MilestoneEvent::Life(node, state) => (node, ChangeKind::Process(state)),
+            _ => continue,
+        };
+        changes.push(EarlierChange { record: milestone.record, node, kind });
+    }
+    changes
+}
+
+/// Lists the starts and ends of stale-leader findings before the record `first`, newest first.
+fn changes_in_findings(session: &Session, first: EventId) -> Vec<EarlierChange> {
+    let mut changes = Vec::new();
+    for signal in session.signals_before(first).take(SIGNALS_MAX) {
+        if signal.property() == stale_leader::KIND.property
+            && let Subject::Node(node) = signal.subject()
+        {
+            let is_raised = signal.raised().is_some();
+            let kind = if is_raised { ChangeKind::FoundStale } else { ChangeKind::NoLongerStale };
+            changes.push(EarlierChange { record: signal.event(), node, kind });
+        }
+    }
+    changes
+}
+
+fn is_staying_in_doubt(record: &Record) -> bool {
+    let Some((_, decision)) = record.decision() else { return false };
+    matches!(decision.kind, DecisionKind::StaysInDoubt(_))
 }

@@ -10,8 +10,8 @@ pub use crate::compat::types::lab_query_message_paths::*;
 use crate::lab::session::Session;
 use crate::lab::text::message_label;
 use crate::sim::{
-    Address, CausalParent, Direction, DropReason, EventId, EventKind, FaultPrimitive, Flight,
-    Instant, Lie, MessageSummary, Record, WorldSnapshot,
+    Address, Direction, DropReason, EventId, EventKind, FaultPrimitive, Flight, Instant, Lie,
+    MessageSummary, Record, WorldSnapshot,
 };
 
 /// Maximum number of trace records read for one time window. If the window has more, the newest are
@@ -94,20 +94,20 @@ impl MessagePath {
     pub fn gone(&self, at: Instant, steps: u64) -> Option<u64> {
         let until = match self.end {
             End::Open { due } => due.unwrap_or(self.sent_at),
-            End::Arrived { at: end, .. } | End::Lost { at: end, .. } if at > end => return None,
             End::Arrived { at: end, .. } | End::Lost { at: end, .. } => end,
         };
-        if at < self.sent_at {
+        if at < self.sent_at || self.ended_at().is_some_and(|end| at > end) {
             return None;
         }
-        let whole = until.since(self.sent_at).0;
-        let gone = at.since(self.sent_at).0.min(whole);
-        Some(gone.saturating_mul(steps).checked_div(whole).unwrap_or(steps))
+        let duration = until.since(self.sent_at).0;
+        let elapsed = at.since(self.sent_at).0.min(duration);
+        // A journey that takes no time is complete.
+        Some(elapsed.saturating_mul(steps).checked_div(duration).unwrap_or(steps))
     }
 
     /// Returns a short label for the message.
     pub fn word(&self, session: &Session) -> String {
-        let name = session.message_name(self.sent).map(|[full, _]| full);
+        let name = session.message_name(self.sent).map(|label| label.full);
         name.unwrap_or_else(|| message_label::word(&self.detail, None))
     }
 
@@ -124,8 +124,35 @@ impl MessagePath {
     fn from_send(record: &Record) -> Option<MessagePath> {
         let EventKind::Sent { to, detail } = record.what else { return None };
         let end = End::Open { due: None };
-        let (sent, sent_at) = (record.id, record.at);
-        Some(MessagePath { from: record.who?, to, detail, sent, sent_at, end })
+        Some(MessagePath {
+            from: record.who?,
+            to,
+            detail,
+            sent: record.id,
+            sent_at: record.at,
+            end,
+        })
+    }
+
+    /// Stores a delivery or drop as the message's outcome, unless it already has one, which can
+    /// happen if the network duplicated it. `lookup` finds earlier records by id.
+    fn end_with<'a>(&mut self, record: &Record, lookup: impl Fn(EventId) -> Option<&'a Record>) {
+        if self.ended().is_some() {
+            return;
+        }
+        self.end = match record.what {
+            EventKind::Withheld { why, .. } => {
+                // The first cause is the send, and the second is the fault, if any.
+                let fault = record.because.get(1).and_then(|cause| lookup(cause.id()));
+                End::Lost {
+                    at: record.at,
+                    record: record.id,
+                    why,
+                    place: drop_location(why, fault),
+                }
+            }
+            _ => End::Arrived { at: record.at, record: record.id },
+        };
     }
 }
 
@@ -133,19 +160,26 @@ impl MessagePath {
 /// A message whose delivery or drop lies after the session's current position is listed as in
 /// flight.
 pub fn between(session: &Session, window: &RangeInclusive<Instant>) -> Vec<MessagePath> {
-    let next = session.next_record().0;
-    let until = first_record_where(session, |at| at > *window.end());
-    let from = first_record_where(session, |at| at >= *window.start());
-    let from = from.max(until.saturating_sub(WINDOW_MAX));
-    let record = |id: u32| session.record(EventId(id));
-    let mut paths = read((from..until).filter_map(record), |id| session.record(id));
-    let mut open = paths.iter().filter(|path| path.ended().is_none()).count();
-    for record in (until..next.min(until + LOOKAHEAD_MAX)).filter_map(record) {
-        if open == 0 {
+    let lookup = |id: EventId| session.record(id);
+    let end = first_record_where(session, |at| at > *window.end());
+    let start = first_record_where(session, |at| at >= *window.start());
+    let start = start.max(end.saturating_sub(WINDOW_MAX));
+    let mut paths = read((start..end).map(EventId).filter_map(lookup), lookup);
+
+    // Look past the window for the outcomes of the messages that are in flight at its end.
+    let lookahead_end = session.next_record().0.min(end + LOOKAHEAD_MAX);
+    let mut in_flight = paths.iter().filter(|path| path.ended().is_none()).count();
+    for record in (end..lookahead_end).map(EventId).filter_map(lookup) {
+        if in_flight == 0 {
             break;
         }
-        open -=
-            usize::from(record_outcome(&mut paths, record, |id| session.record(id)) == Some(true));
+        if let Some(sent) = send_record_id(record)
+            && let Some(path) = find_path(&mut paths, sent)
+            && path.ended().is_none()
+        {
+            path.end_with(record, lookup);
+            in_flight -= 1;
+        }
     }
     paths
 }
@@ -166,11 +200,11 @@ pub fn due(paths: &mut Vec<MessagePath>, flights: &[Flight]) {
         match paths.binary_search_by_key(&flight.sent, |path| path.sent) {
             // Set the expected delivery time, unless the message was already delivered or dropped.
             // In that case `flight` is a duplicate of the message, so keep the recorded outcome.
-            Ok(place) if paths[place].ended().is_none() => paths[place].end = end,
+            Ok(index) if paths[index].ended().is_none() => paths[index].end = end,
             Ok(_) => {}
-            Err(place) => {
+            Err(index) => {
                 let &Flight { from, to, detail, sent, sent_at, .. } = flight;
-                paths.insert(place, MessagePath { from, to, detail, sent, sent_at, end });
+                paths.insert(index, MessagePath { from, to, detail, sent, sent_at, end });
             }
         }
     }
@@ -179,7 +213,8 @@ pub fn due(paths: &mut Vec<MessagePath>, flights: &[Flight]) {
 /// Binary-searches the retained records, which are in time order, for the first whose time
 /// satisfies `fits`.
 fn first_record_where(session: &Session, fits: impl Fn(Instant) -> bool) -> u32 {
-    let (mut low, mut high) = (session.memory_begins().0, session.next_record().0);
+    let mut low = session.memory_begins().0;
+    let mut high = session.next_record().0;
     while low < high {
         let middle = low + (high - low) / 2;
         if session.record(EventId(middle)).is_none_or(|record| fits(record.at)) {
@@ -197,18 +232,20 @@ pub fn read<'a>(
     lookup: impl Fn(EventId) -> Option<&'a Record>,
 ) -> Vec<MessagePath> {
     let mut paths: Vec<MessagePath> = Vec::new();
+    // The messages that were sent before the first of `records`, and that end in one of them.
     let mut earlier: Vec<MessagePath> = Vec::new();
     for record in records {
         if let Some(path) = MessagePath::from_send(record) {
             paths.push(path);
-        } else if record_outcome(&mut paths, record, &lookup).is_none()
-            && record_outcome(&mut earlier, record, &lookup).is_none()
-            && let Some(path) =
-                send_record_id(record).and_then(&lookup).and_then(MessagePath::from_send)
-        {
-            let place = earlier.partition_point(|other| other.sent < path.sent);
-            earlier.insert(place, path);
-            record_outcome(&mut earlier, record, &lookup);
+            continue;
+        }
+        let Some(sent) = send_record_id(record) else { continue };
+        if let Some(path) = find_path(&mut paths, sent).or_else(|| find_path(&mut earlier, sent)) {
+            path.end_with(record, &lookup);
+        } else if let Some(mut path) = lookup(sent).and_then(MessagePath::from_send) {
+            path.end_with(record, &lookup);
+            let index = earlier.partition_point(|other| other.sent < path.sent);
+            earlier.insert(index, path);
         }
     }
     earlier.extend(paths);
@@ -217,38 +254,23 @@ pub fn read<'a>(
 
 /// Returns the id of the send record that a delivery or drop record belongs to.
 fn send_record_id(record: &Record) -> Option<EventId> {
-    let is_end = matches!(record.what, EventKind::Delivered { .. } | EventKind::Withheld { .. });
-    record.because.first().filter(|_| is_end).map(|because| because.id())
+    match record.what {
+        EventKind::Delivered { .. } | EventKind::Withheld { .. } => {
+            Some(record.because.first()?.id())
+        }
+        _ => None,
+    }
 }
 
-/// Stores the delivery or drop in `record` as the outcome of the matching message in `paths`.
-/// Returns `None` if no message matches. Returns `Some(false)` if the message already has an
-/// outcome, which can happen if the network duplicated it.
-fn record_outcome<'a>(
-    paths: &mut [MessagePath],
-    record: &Record,
-    lookup: impl Fn(EventId) -> Option<&'a Record>,
-) -> Option<bool> {
-    let sent = send_record_id(record)?;
-    let place = paths.binary_search_by_key(&sent, |path| path.sent).ok()?;
-    let path = &mut paths[place];
-    if path.ended().is_some() {
-        return Some(false);
-    }
-    let (at, id) = (record.at, record.id);
-    path.end = match record.what {
-        EventKind::Withheld { why, .. } => {
-            let primitive = record.because.get(1).copied().map(CausalParent::id).and_then(lookup);
-            End::Lost { at, record: id, why, place: drop_location(why, primitive) }
-        }
-        _ => End::Arrived { at, record: id },
-    };
-    Some(true)
+/// Finds a message by its send record. `paths` must be in send order.
+fn find_path(paths: &mut [MessagePath], sent: EventId) -> Option<&mut MessagePath> {
+    let index = paths.binary_search_by_key(&sent, |path| path.sent).ok()?;
+    Some(&mut paths[index])
 }
 
 /// Returns where a message was dropped: at the sender, in the network or at the recipient.
-/// `primitive` is the trace record of the fault that caused the drop, if any.
-pub(super) fn drop_location(why: DropReason, primitive: Option<&Record>) -> DropPoint {
+/// `fault` is the trace record of the fault that caused the drop, if any.
+pub(super) fn drop_location(why: DropReason, fault: Option<&Record>) -> DropPoint {
     match why {
         DropReason::Unsent => DropPoint::Sender,
         DropReason::Network | DropReason::Congested | DropReason::LinkDown => DropPoint::Link,
@@ -257,7 +279,8 @@ pub(super) fn drop_location(why: DropReason, primitive: Option<&Record>) -> Drop
         | DropReason::Shed
         | DropReason::Expired
         | DropReason::Checksum => DropPoint::Receiver,
-        DropReason::Fault(_) => match primitive.map(|record| &record.what) {
+        // A `Pulled` record says which primitive the fault applied, and so where it drops messages.
+        DropReason::Fault(_) => match fault.map(|record| &record.what) {
             Some(EventKind::Pulled { lever: primitive, .. }) => match **primitive {
                 FaultPrimitive::Omit { way: Direction::Send, .. } => DropPoint::Sender,
                 FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => DropPoint::Sender,

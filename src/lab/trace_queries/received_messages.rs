@@ -28,20 +28,20 @@ pub struct LatestMessage {
 /// For each node outside the group `members`, returns the latest message from that node that was
 /// delivered to a node in the group.
 pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, LatestMessage> {
-    let others = session.scene().nodes.into_iter().map(|node| node.address);
-    let others = others.filter(|node| !members.contains(node)).count();
+    let nodes = session.scene().nodes;
+    let outsiders = nodes.iter().filter(|node| !members.contains(&node.address)).count();
+
     let mut latest: BTreeMap<Address, LatestMessage> = BTreeMap::new();
     for record in session.newest_records().take(RECORDS_MAX) {
-        if latest.len() >= others {
+        if latest.len() >= outsiders {
             break;
         }
         let EventKind::Delivered { from, detail } = &record.what else { continue };
-        let Some(by) = record.who.filter(|who| members.contains(who)) else { continue };
-        if from.is_node() && !members.contains(from) {
-            let label = || message_label::name_without_value(detail, None);
+        let Some(receiver) = record.who else { continue };
+        if members.contains(&receiver) && from.is_node() && !members.contains(from) {
             latest.entry(*from).or_insert_with(|| LatestMessage {
-                by,
-                says: label(),
+                by: receiver,
+                says: message_label::name_without_value(detail, None),
                 at: record.at,
             });
         }
@@ -54,7 +54,10 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, L
 pub(crate) fn earliest_scanned(session: &Session) -> Option<Instant> {
     let limit = EventId(session.next_record().0.saturating_sub(RECORDS_MAX as u32));
     let first = limit.max(session.memory_begins());
-    (first.0 > 0).then(|| session.record(first).map_or(session.clock(), |record| record.at))
+    if first == EventId(0) {
+        return None;
+    }
+    Some(session.record(first).map_or(session.clock(), |record| record.at))
 }
 
 /// Returns what a monitor reports of each node: whether it's healthy, and since when.

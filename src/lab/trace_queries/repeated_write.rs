@@ -1,32 +1,38 @@
-//! Finds the retry whose value a read has returned.
+//! Finds the retry of a write that was applied a second time, and whose value a read then returned.
 
-use super::topics;
+use super::{navigation, topics};
 use crate::lab::Session;
 use crate::oracles::finding_facts;
 use crate::protocols::common::topic::Topic;
-use crate::sim::{ClientReport, DecisionKind, EventId, EventKind, Op, Outcome, Record};
+use crate::sim::{ClientReport, DecisionKind, EventKind, Op, Outcome, Record};
 
 /// The most records that are searched before the read.
 const SEARCH_MAX: usize = 20_000;
 
 /// Returns the last record before `read` in which a node applied the write of that value again.
 pub(crate) fn before<'a>(session: &'a Session, read: &Record) -> Option<&'a Record> {
-    let EventKind::Client(ClientReport::Returned { outcome: Outcome::Read(Some(value)), .. }) =
-        read.what
-    else {
-        return None;
-    };
-    let earlier =
-        || (0..read.id.0).rev().map_while(|id| session.record(EventId(id))).take(SEARCH_MAX);
-    let call = earlier().find(|record| match record.what {
-        EventKind::Client(ClientReport::Called { op: Op::Write { value: own, .. }, .. }) => {
-            own == value
-        }
-        _ => false,
-    })?;
-    let (client, serial) = finding_facts::request(call)?;
-    earlier().take_while(|record| record.id > call.id).find(|record| {
+    let value = value_read(read)?;
+    let earlier = || navigation::before(session, read.id).take(SEARCH_MAX);
+    let write = earlier().find(|record| value_written(record) == Some(value))?;
+    let (client, serial) = finding_facts::request(write)?;
+    earlier().take_while(|record| record.id > write.id).find(|record| {
         record.decision().is_some_and(|(_, decision)| decision.kind == DecisionKind::AppliesAgain)
             && topics::of(session, record.id) == Topic::Request(client, serial)
     })
+}
+
+/// Returns the value that a client has read, if `record` ends a read that found one.
+pub(super) fn value_read(record: &Record) -> Option<u64> {
+    match record.what {
+        EventKind::Client(ClientReport::Returned { outcome: Outcome::Read(value), .. }) => value,
+        _ => None,
+    }
+}
+
+/// Returns the value that a client writes, if `record` begins a write.
+pub(super) fn value_written(record: &Record) -> Option<u64> {
+    match record.what {
+        EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) => Some(value),
+        _ => None,
+    }
 }

@@ -1,4 +1,8 @@
 //! Current traffic in a service graph: request, timeout and error rates between services.
+//!
+//! In the graph, `parts` are the services, a service's `copies` are its instances, and its `needs`
+//! are the indices of the services that it calls. An *outside* service is a group of external
+//! clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,9 +28,21 @@ pub struct EdgeTraffic {
 }
 
 impl EdgeTraffic {
+    fn of(stats: &CallStats) -> EdgeTraffic {
+        let counts = &stats.counts;
+        let failed_with = |reason| counts.failed.get(&reason).copied().unwrap_or(0);
+        let timeouts = failed_with(CallFailure::Timeout) + failed_with(CallFailure::Deadline);
+        EdgeTraffic {
+            calls: stats.per_second(counts.sent),
+            timeouts: stats.per_second(timeouts),
+            errors: stats.per_second(counts.failures() - timeouts),
+        }
+    }
+
     /// Returns the percentage of attempts that timed out or failed.
     pub fn bad_percent(&self) -> f64 {
         let bad = self.timeouts + self.errors;
+        // Errors include attempts that were never sent, so `bad` can exceed `calls`.
         if bad > 0.0 { (bad * 100.0 / self.calls.max(bad)).min(100.0) } else { 0.0 }
     }
 }
@@ -43,6 +59,14 @@ pub struct Visits {
 }
 
 impl Visits {
+    fn of(stats: &CallStats) -> Visits {
+        Visits {
+            begun: stats.per_second(stats.counts.sent),
+            served: stats.per_second(stats.counts.succeeded),
+            lost: stats.per_second(stats.counts.failures()),
+        }
+    }
+
     /// Returns the percentage of finished requests that failed.
     pub fn bad_percent(&self) -> f64 {
         if self.lost > 0.0 { self.lost * 100.0 / (self.served + self.lost) } else { 0.0 }
@@ -71,35 +95,30 @@ impl Flow {
     /// Measures the traffic at the session's position. Returns `None` if the scenario is not a
     /// service graph.
     pub fn of(session: &Session) -> Option<Flow> {
-        let (layout, meter) = (session.scenario().service_graph()?, session.call_meter()?);
-        let (mut calls, mut requests, now) = (SmallMap::new(), SmallMap::new(), session.clock());
-        for (caller, part) in layout.parts.iter().enumerate() {
-            let queue = part.spec.message_queue.as_ref();
-            for (need, callee) in part.needs.iter().enumerate() {
-                let timeout = queue.map_or(part.need(need).timeout, |it| it.visibility_timeout);
-                calls.insert((caller, *callee), meter.edge((caller, *callee), now, timeout));
+        let layout = session.scenario().service_graph()?;
+        let meter = session.call_meter()?;
+        let now = session.clock();
+
+        let mut calls = SmallMap::new();
+        let mut requests = SmallMap::new();
+        for (caller, service) in layout.parts.iter().enumerate() {
+            for (dependency, &callee) in service.needs.iter().enumerate() {
+                let timeout = match &service.spec.message_queue {
+                    Some(queue) => queue.visibility_timeout,
+                    None => service.need(dependency).timeout,
+                };
+                calls.insert((caller, callee), meter.edge((caller, callee), now, timeout));
             }
-            if part.is_outside() {
+            if service.is_outside() {
                 requests.insert(caller, meter.source(caller, now));
             }
         }
-        let way = |calls: &CallStats| {
-            let count = |why| calls.counts.failed.get(&why).copied().unwrap_or(0);
-            let timeouts = count(CallFailure::Timeout) + count(CallFailure::Deadline);
-            let counts = [calls.counts.sent, timeouts, calls.counts.failures() - timeouts];
-            let [calls, timeouts, errors] = counts.map(|count| calls.per_second(count));
-            EdgeTraffic { calls, timeouts, errors }
-        };
-        let visits = |calls: &CallStats| {
-            let counts = [calls.counts.sent, calls.counts.succeeded, calls.counts.failures()];
-            let [begun, served, lost] = counts.map(|count| calls.per_second(count));
-            Visits { begun, served, lost }
-        };
-        let members = layout.parts.iter().flat_map(ResolvedService::copies);
+
+        let addresses = layout.parts.iter().flat_map(ResolvedService::copies);
         Some(Flow {
-            ways: calls.iter().map(|(edge, calls)| (*edge, way(calls))).collect(),
-            visits: requests.iter().map(|(source, calls)| (*source, visits(calls))).collect(),
-            instances: members.map(|address| (address, meter.instance(address))).collect(),
+            ways: calls.iter().map(|(edge, stats)| (*edge, EdgeTraffic::of(stats))).collect(),
+            visits: requests.iter().map(|(source, stats)| (*source, Visits::of(stats))).collect(),
+            instances: addresses.map(|address| (address, meter.instance(address))).collect(),
             layout,
             calls,
             requests,
@@ -117,57 +136,76 @@ impl Flow {
 
     /// Groups the services by call depth: clients first, storage last.
     pub fn layers(&self) -> Vec<Vec<usize>> {
-        let parts = &self.layout.parts;
-        let mut depth = vec![0_usize; parts.len()];
+        let services = &self.layout.parts;
+        let mut depths = vec![0_usize; services.len()];
         // Make each callee deeper than its callers, repeating once per service, which is enough for
         // the longest acyclic path. Repeating until nothing changes is unsafe, because health
         // checks can make the graph cyclic.
-        for _ in 0..parts.len() {
-            for (from, part) in parts.iter().enumerate() {
-                for to in part.needs.iter().filter(|to| **to != from) {
-                    depth[*to] = depth[*to].max((depth[from] + 1).min(parts.len() - 1));
+        for _ in 0..services.len() {
+            for (caller, service) in services.iter().enumerate() {
+                let below_caller = (depths[caller] + 1).min(services.len() - 1);
+                for &callee in service.needs.iter().filter(|callee| **callee != caller) {
+                    depths[callee] = depths[callee].max(below_caller);
                 }
             }
         }
-        let mut layers = vec![Vec::new(); parts.len()];
-        (0..parts.len()).for_each(|place| layers[depth[place]].push(place));
+
+        let mut layers = vec![Vec::new(); services.len()];
+        for (service, depth) in depths.into_iter().enumerate() {
+            layers[depth].push(service);
+        }
         layers.retain(|layer| !layer.is_empty());
         layers
     }
 }
 
-/// Finds the instances that some caller has taken out of rotation after failed health checks.
+/// Finds the instances of the service with the index `service` that some caller has taken out of
+/// rotation after failed health checks.
 pub(crate) fn out_of_rotation(
     session: &Session,
     scene: &WorldSnapshot,
     flow: &Flow,
-    index: usize,
+    service: usize,
 ) -> BTreeSet<Address> {
-    let part = &flow.layout.parts[index];
-    let mut out = BTreeSet::new();
-    // Ignore callers that are not running, because their health check results are stale.
-    let is_running = |who: &&Address| {
-        let node = scene.nodes.get(who.index());
-        node.is_some_and(|node| node.life == ProcessState::Up)
-            && flow.instance(**who).phase == Phase::Running
-    };
-    for caller in part.callers.iter().filter(is_running) {
-        let needs = flow.part(*caller).map(|caller| &flow.layout.parts[caller].needs);
-        let need = needs.and_then(|needs| needs.iter().position(|need| *need == index));
-        let pool = need.and_then(|need| session.pressure(*caller)?.pools.get(need).cloned());
-        out.extend(pool.into_iter().flat_map(|pool| pool.out));
+    let callee = &flow.layout.parts[service];
+    let mut removed = BTreeSet::new();
+    for &caller in &callee.callers {
+        // Ignore callers that are not running, because their health check results are stale.
+        if is_running(scene, flow, caller)
+            && let Some(dependency) = dependency_index(flow, caller, service)
+            && let Some(load) = session.pressure(caller)
+            && let Some(pool) = load.pools.get(dependency)
+        {
+            removed.extend(pool.out.iter().copied());
+        }
     }
-    // An instance that users call directly is judged by their load balancer. A monitor's report
-    // takes no instance out of rotation.
-    let views = session.panel().truth().observed_health();
-    let is_out = |address: &Address| {
-        views.of(*address).any(|(observer, health)| {
-            matches!(observer.monitor, Address::Client(_))
-                && matches!(health.cell, Cell::Alarm | Cell::Detected)
-        })
-    };
-    out.extend(part.copies().filter(|address| address.is_node()).filter(is_out));
-    out
+
+    let instances = callee.copies().filter(|address| address.is_node());
+    removed.extend(instances.filter(|instance| is_unhealthy_to_clients(session, *instance)));
+    removed
+}
+
+fn is_running(scene: &WorldSnapshot, flow: &Flow, instance: Address) -> bool {
+    let is_up = scene.nodes.get(instance.index()).is_some_and(|node| node.life == ProcessState::Up);
+    is_up && flow.instance(instance).phase == Phase::Running
+}
+
+/// Returns the position of `service` among the dependencies of the instance `caller`.
+fn dependency_index(flow: &Flow, caller: Address, service: usize) -> Option<usize> {
+    let dependencies = &flow.layout.parts[flow.part(caller)?].needs;
+    dependencies.iter().position(|dependency| *dependency == service)
+}
+
+/// Returns whether the load balancer of the users who call an instance directly considers it
+/// unhealthy. A monitor's report does not count, because it takes no instance out of rotation.
+fn is_unhealthy_to_clients(session: &Session, instance: Address) -> bool {
+    let mut reports = session.panel().truth().observed_health().of(instance);
+    reports.any(|(observer, health)| {
+        // `Alarm` and `Detected` are the two states in which the observer sees the instance as
+        // unhealthy.
+        matches!(observer.monitor, Address::Client(_))
+            && matches!(health.cell, Cell::Alarm | Cell::Detected)
+    })
 }
 
 #[cfg(test)]

@@ -1,11 +1,14 @@
-//! What a node takes itself to be: its role, and its term, view or ballot.
+//! The role that a node believes it has, and its *epoch*: its term, view or ballot.
+//!
+//! A `scene` is a snapshot of the simulated world, in which a node's `glance` is the status that it
+//! reports. `Role::is_alone` holds for a role that only one node should have: leader or primary.
 
 use crate::lab::Session;
-use crate::sim::{Address, ProcessState, Role, Terminology, WorldSnapshot};
+use crate::sim::{Address, NodeStatus, ProcessState, Role, Terminology, WorldSnapshot};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Standing {
-    pub life: ProcessState,
+pub(crate) struct NodeRole {
+    pub process_state: ProcessState,
     pub role: Role,
     /// The protocol's name for the role. It is empty if all nodes are alike.
     pub role_name: &'static str,
@@ -15,30 +18,45 @@ pub(crate) struct Standing {
     pub is_stale: bool,
 }
 
-impl Standing {
+impl NodeRole {
     /// Returns `None` for anything but a node.
-    pub fn of(scene: &WorldSnapshot, terms: &Terminology, who: Address) -> Option<Standing> {
-        let node = scene.nodes.get(who.index()).filter(|_| who.is_node())?;
-        let (role, epoch) = (node.glance.role, node.glance.epoch);
-        let is_named = terms.roles.iter().any(|it| it.0 == role);
-        let is_peer = matches!(role, Role::Member | Role::Listener) && !is_named;
-        let mut others = scene.nodes.iter().map(|it| it.glance);
-        Some(Standing {
-            life: node.life,
+    pub fn of(scene: &WorldSnapshot, terms: &Terminology, address: Address) -> Option<NodeRole> {
+        if !address.is_node() {
+            return None;
+        }
+        let node = scene.nodes.get(address.index())?;
+        let NodeStatus { role, epoch, .. } = node.glance;
+
+        let has_protocol_name = terms.roles.iter().any(|(named, _)| *named == role);
+        let is_plain_peer = matches!(role, Role::Member | Role::Listener) && !has_protocol_name;
+        let has_epoch = node.life != ProcessState::Down && !terms.epoch.is_empty();
+        Some(NodeRole {
+            process_state: node.life,
             role,
-            role_name: if is_peer { "" } else { terms.role(role) },
-            epoch: (node.life != ProcessState::Down && !terms.epoch.is_empty())
-                .then_some((terms.epoch, epoch)),
-            is_stale: role.is_alone() && others.any(|it| it.role.is_alone() && it.epoch > epoch),
+            role_name: if is_plain_peer { "" } else { terms.role(role) },
+            epoch: has_epoch.then_some((terms.epoch, epoch)),
+            is_stale: role.is_alone() && has_leader_after(scene, epoch),
         })
     }
 }
 
+/// Returns whether any node considers itself leader in an epoch later than `epoch`.
+fn has_leader_after(scene: &WorldSnapshot, epoch: u64) -> bool {
+    let mut statuses = scene.nodes.iter().map(|node| node.glance);
+    statuses.any(|status| status.role.is_alone() && status.epoch > epoch)
+}
+
 impl Session {
-    /// Returns a node's standing at the current position, of which `scene` is the snapshot.
-    pub(crate) fn standing_of(&self, scene: &WorldSnapshot, who: Address) -> Option<Standing> {
-        let mut it = Standing::of(scene, &self.scenario().protocol.entry().words, who)?;
-        it.epoch = it.epoch.map(|usual| self.own_epoch(scene, who).unwrap_or(usual));
-        Some(it)
+    /// Returns a node's role at the current position, of which `scene` is the snapshot.
+    pub(crate) fn role_of(&self, scene: &WorldSnapshot, node: Address) -> Option<NodeRole> {
+        let terms = &self.scenario().protocol.entry().words;
+        let mut node_role = NodeRole::of(scene, terms, node)?;
+        // In some protocols, the round that a node's messages carry is not the epoch of its status.
+        if node_role.epoch.is_some()
+            && let Some(round) = self.own_epoch(scene, node)
+        {
+            node_role.epoch = Some(round);
+        }
+        Some(node_role)
     }
 }

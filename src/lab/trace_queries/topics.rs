@@ -1,54 +1,76 @@
-//! Finds the topic of a record: the one that it names, or else that of its cause.
+//! Finds the *topic* of a record: the request, election or other activity that it is part of.
+//!
+//! A record that names no topic itself has that of its cause. For example, a follower's ack belongs
+//! to the client request that made the leader replicate an entry.
 
+use super::navigation;
 use crate::lab::session::Session;
 use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Leadership, TimerPurpose};
 use crate::sim::client::{ANSWER, CALL};
-use crate::sim::{ClientReport, EventId, EventKind, Record};
+use crate::sim::{Address, ClientReport, EventId, EventKind, MessageSummary, Record};
 
 /// The most causes that are followed: about ten messages, each after a write to the disk.
 const CAUSES_MAX: usize = 40;
 /// The most records from an event back to the message or timer that a node was handling.
 const STEP_MAX: usize = 5;
 
-/// Lists a record, its cause, the cause of that, and so on.
-fn ancestry(session: &Session, id: EventId) -> impl Iterator<Item = &Record> {
-    let cause = |it: &&Record| session.record(it.because.first()?.id());
-    std::iter::successors(session.record(id), cause).take(CAUSES_MAX)
+/// Returns the topic of the record `id`, or else that of its nearest cause that names one.
+pub(crate) fn of(session: &Session, id: EventId) -> Topic {
+    ancestry(session, id).find_map(|record| named_by(session, record)).unwrap_or(Topic::Background)
 }
 
 /// Returns the delivery or the expired timer that a node or client was handling in a record.
 pub(crate) fn trigger(session: &Session, id: EventId) -> Option<&Record> {
     let mut causes = ancestry(session, id).take(STEP_MAX);
-    causes.find(|it| matches!(it.what, EventKind::Delivered { .. } | EventKind::Fired { .. }))
+    causes.find(|cause| matches!(cause.what, EventKind::Delivered { .. } | EventKind::Fired { .. }))
 }
 
-pub(crate) fn of(session: &Session, id: EventId) -> Topic {
-    ancestry(session, id).find_map(|it| named(session, it)).unwrap_or(Topic::Background)
+/// Lists a record, its cause, the cause of that, and so on.
+fn ancestry(session: &Session, id: EventId) -> impl Iterator<Item = &Record> {
+    std::iter::successors(session.record(id), |record| navigation::cause(session, record))
+        .take(CAUSES_MAX)
 }
 
-fn named(session: &Session, record: &Record) -> Option<Topic> {
-    let facts = session.facts();
+/// Returns the topic that a record names itself, if any.
+fn named_by(session: &Session, record: &Record) -> Option<Topic> {
     match &record.what {
-        EventKind::Sent { to, detail } if !(to.is_node() && record.who?.is_node()) => {
-            let client = if to.is_node() { record.who? } else { *to };
-            let is_call = *detail.kind == CALL || *detail.kind == ANSWER;
-            let request = Topic::Request(client, detail.values[0] as u32);
-            Some(if is_call { request } else { Topic::Background })
+        EventKind::Sent { to, detail } if !to.is_node() => Some(of_client_message(*to, detail)),
+        EventKind::Sent { detail, .. } if !record.who?.is_node() => {
+            Some(of_client_message(record.who?, detail))
         }
         EventKind::Client(
             ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },
         ) => Some((*call).into()),
-        EventKind::Fired { timer } => match (facts.timer(timer), facts.leadership) {
-            (
-                Some(TimerPurpose::Election | TimerPurpose::View | TimerPurpose::GrantedLease),
-                Leadership::Stable,
-            ) => Some(Topic::Election),
-            (Some(TimerPurpose::Heartbeat), Leadership::Stable) => Some(Topic::Leadership),
-            // A timeout continues whatever started it.
-            _ if facts.awaited(timer).is_some() => None,
-            _ => Some(Topic::Background),
-        },
-        _ => (facts.topic)(record),
+        EventKind::Fired { timer } => of_timer(session, timer),
+        _ => (session.facts().topic)(record),
+    }
+}
+
+/// Returns the topic of a message to or from a client or monitor.
+fn of_client_message(client: Address, message: &MessageSummary) -> Topic {
+    if *message.kind == CALL || *message.kind == ANSWER {
+        // A request (`CALL`) and its response (`ANSWER`) begin with the request's serial number.
+        let [serial, ..] = message.values;
+        Topic::Request(client, serial as u32)
+    } else {
+        Topic::Background
+    }
+}
+
+/// Returns the topic that an expired timer begins, or `None` if it has the topic of its cause.
+fn of_timer(session: &Session, timer: &str) -> Option<Topic> {
+    let facts = session.facts();
+    let has_stable_leader = facts.leadership == Leadership::Stable;
+    match facts.timer(timer) {
+        Some(TimerPurpose::Election | TimerPurpose::View | TimerPurpose::GrantedLease)
+            if has_stable_leader =>
+        {
+            Some(Topic::Election)
+        }
+        Some(TimerPurpose::Heartbeat) if has_stable_leader => Some(Topic::Leadership),
+        // A timer that waits for something is a timeout, and belongs to the activity that set it.
+        _ if facts.awaited(timer).is_some() => None,
+        _ => Some(Topic::Background),
     }
 }

@@ -1,4 +1,9 @@
-//! Makes the number of a comparison smaller or larger, one round value at a time.
+//! Makes a numeric setting smaller or larger, one round value at a time.
+//!
+//! A *comparison* reruns a scenario with changed settings, such as `election_timeout = 200ms`. Its
+//! [`Dial`] is the setting that the user can step through: 100ms, 200ms, 500ms and so on. Values
+//! that the scenario rejects are skipped, unless changing a related duration, the *partner*, makes
+//! them valid.
 
 use super::settings::Settings;
 use crate::lab::scenario::overrides;
@@ -29,9 +34,9 @@ pub(crate) enum Direction {
 pub(crate) struct Dial {
     path: String,
     value: String,
-    /// The comparison's other settings. They stay, unless one is about the partner.
+    /// The comparison's other settings. `partner` replaces any of them that has the same path.
     fixed: Vec<String>,
-    /// A duration that has to change too, for the value to be valid, as a setting.
+    /// The setting of another duration, if that has to change too for the value to be valid.
     pub partner: Option<String>,
 }
 
@@ -40,11 +45,9 @@ impl Dial {
     pub fn of(text: &str) -> Option<Dial> {
         let mut fixed: Vec<String> =
             overrides::settings(text).map(|setting| setting.trim().to_owned()).collect();
-        let is_number = |setting: &String| {
-            overrides::parts(setting).is_ok_and(|(_, value)| Value::read(value).is_some())
-        };
-        let own = fixed.remove(fixed.iter().position(is_number)?);
-        let (path, value) = overrides::parts(&own).ok()?;
+        let index = fixed.iter().position(|setting| is_numeric(setting))?;
+        let setting = fixed.remove(index);
+        let (path, value) = overrides::parts(&setting).ok()?;
         Some(Dial { path: path.to_owned(), value: value.to_owned(), fixed, partner: None })
     }
 
@@ -55,27 +58,28 @@ impl Dial {
 
     /// Returns all the settings, as `--set` takes them.
     pub fn text(&self) -> String {
-        let partner = self.partner.as_deref().map(path_of);
-        let kept = self.fixed.iter().filter(|fixed| Some(path_of(fixed)) != partner);
+        let partner_path = self.partner.as_deref().map(path_of);
+        let others = self.fixed.iter().filter(|fixed| Some(path_of(fixed)) != partner_path);
         let mut all = vec![self.setting()];
-        all.extend(kept.cloned());
+        all.extend(others.cloned());
         all.extend(self.partner.clone());
         all.join(", ")
     }
 
-    /// Returns the next value that the run accepts and does not have already. If a duration is
-    /// refused, one of the `partners` may move with it, as a heartbeat does with a timeout.
+    /// Returns the dial at the next valid value in `direction`. Skips the value that the original
+    /// run has, since there would be nothing to compare. If a duration is invalid, one of the
+    /// settings named in `partners` may move with it, as a heartbeat does with a timeout.
     pub fn turned(
         &self,
         direction: Direction,
         settings: &Settings,
         partners: &[&str],
     ) -> Option<Dial> {
-        let own = settings.find(&self.path).and_then(|own| Value::read(&own.value));
-        let values = Value::read(&self.value)?.steps(direction);
-        for value in
-            values.into_iter().filter(|value| Some(value) != own.as_ref()).take(REFUSALS_MAX)
-        {
+        let original = settings.find(&self.path).and_then(|setting| Value::read(&setting.value));
+        let mut candidates = Value::read(&self.value)?.steps(direction);
+        candidates.retain(|value| Some(value) != original.as_ref());
+
+        for value in candidates.iter().take(REFUSALS_MAX) {
             let dial = Dial { value: value.text(), partner: None, ..self.clone() };
             if settings.check(&dial.text()).is_ok() {
                 return Some(dial);
@@ -91,21 +95,25 @@ impl Dial {
 
     /// Finds the least change to one of the `partners` that makes this value valid.
     fn with_partner(&self, settings: &Settings, partners: &[&str]) -> Option<Dial> {
-        let own = settings.find(&self.path)?;
-        let direction = match (Value::read(&self.value)?, Value::read(&own.value)?) {
-            (Value::Duration { least, .. }, Value::Duration { least: was, .. }) if least < was => {
+        let original = settings.find(&self.path)?;
+        // Move the partner the same way as this value has moved from the original run's.
+        let direction = match (Value::read(&self.value)?, Value::read(&original.value)?) {
+            (Value::Duration { least: new, .. }, Value::Duration { least: old, .. })
+                if new < old =>
+            {
                 Direction::Smaller
             }
             _ => Direction::Larger,
         };
-        let others = partners.iter().filter(|name| **name != own.name);
+
+        let others = partners.iter().filter(|name| **name != original.name);
         for partner in others.filter_map(|name| settings.named(name)) {
             let Some(value @ Value::Duration { .. }) = Value::read(&partner.value) else {
                 continue;
             };
             for step in value.steps(direction) {
-                let partner = Some(format!("{} = {}", partner.name, step.text()));
-                let dial = Dial { partner, ..self.clone() };
+                let setting = format!("{} = {}", partner.name, step.text());
+                let dial = Dial { partner: Some(setting), ..self.clone() };
                 if settings.check(&dial.text()).is_ok() {
                     return Some(dial);
                 }
@@ -113,6 +121,10 @@ impl Dial {
         }
         None
     }
+}
+
+fn is_numeric(setting: &str) -> bool {
+    overrides::parts(setting).is_ok_and(|(_, value)| Value::read(value).is_some())
 }
 
 fn path_of(setting: &str) -> &str {
@@ -123,23 +135,25 @@ fn path_of(setting: &str) -> &str {
 enum Value {
     /// A plain number, or one with a unit such as `/s`. A percentage is kept as a fraction.
     Number { amount: f64, unit: String },
-    /// A duration, or a range of them. A clock's jump may have a sign, which stays.
+    /// A duration, or the range from `least` to `most`. A clock's jump may have a sign, which
+    /// stepping does not change.
     Duration { sign: String, least: Span, most: Option<Span> },
 }
 
 impl Value {
+    /// Parses a value such as `5%`, `3`, `100/s`, `-200ms` or `150ms..300ms`.
     fn read(text: &str) -> Option<Value> {
         let text = text.trim_matches('"');
         if let Some(percent) = text.strip_suffix('%') {
-            return Some(Value::Number {
-                amount: percent.trim().parse::<f64>().ok()? / 100.0,
-                unit: "%".to_owned(),
-            });
+            let amount = percent.trim().parse::<f64>().ok()? / 100.0;
+            return Some(Value::Number { amount, unit: "%".to_owned() });
         }
+
         let (amount, unit) = text.split_at(text.find('/').unwrap_or(text.len()));
         if let Ok(amount) = amount.parse::<f64>() {
             return amount.is_finite().then(|| Value::Number { amount, unit: unit.to_owned() });
         }
+
         let unsigned = text.trim_start_matches(['-', '+']);
         let sign = text[..text.len() - unsigned.len()].to_owned();
         let (least, most) = match unsigned.split_once("..") {
@@ -161,42 +175,47 @@ impl Value {
     /// Lists the round values in a direction, the nearest first.
     fn steps(&self, direction: Direction) -> Vec<Value> {
         match self {
-            Value::Number { amount, unit } => {
-                let sign = if *amount < 0.0 { -1.0 } else { 1.0 };
-                let steps = beyond(&NUMBERS, amount.abs(), direction).into_iter();
-                // Adding zero turns a negative zero into a plain one.
-                steps
-                    .map(|step| Value::Number { amount: sign * step + 0.0, unit: unit.clone() })
-                    .collect()
-            }
-            Value::Duration { sign, least, most } => {
-                // A range keeps its proportions. One that begins at zero goes by its end.
-                let base = match most {
-                    Some(most) if *least == Span::ZERO => *most,
-                    _ => *least,
-                };
-                let steps = beyond(&MILLIS.map(Span::millis), base, direction).into_iter();
-                let value = |step: Span| {
-                    let least = if most.is_some() { scaled(*least, step, base) } else { step };
-                    let most = most.map(|most| scaled(most, step, base));
-                    Value::Duration { sign: sign.clone(), least, most }
-                };
-                steps.map(value).collect()
-            }
+            Value::Number { amount, unit } => number_steps(*amount, unit, direction),
+            Value::Duration { sign, least, most } => duration_steps(sign, *least, *most, direction),
         }
     }
 }
 
-/// Lists the steps past `here`, the nearest first.
-fn beyond<T: Copy + PartialOrd>(steps: &[T], here: T, direction: Direction) -> Vec<T> {
+fn number_steps(amount: f64, unit: &str, direction: Direction) -> Vec<Value> {
+    let sign = if amount < 0.0 { -1.0 } else { 1.0 };
+    let steps = beyond(&NUMBERS, amount.abs(), direction).into_iter();
+    // Adding zero turns a negative zero into a plain one.
+    steps.map(|step| Value::Number { amount: sign * step + 0.0, unit: unit.to_owned() }).collect()
+}
+
+fn duration_steps(sign: &str, least: Span, most: Option<Span>, direction: Direction) -> Vec<Value> {
+    // A range keeps its proportions. Its start takes the round values, or its end if it starts at
+    // zero.
+    let base = match most {
+        Some(most) if least == Span::ZERO => most,
+        _ => least,
+    };
+    let mut values = Vec::new();
+    for step in beyond(&MILLIS.map(Span::millis), base, direction) {
+        values.push(Value::Duration {
+            sign: sign.to_owned(),
+            least: if most.is_some() { scaled(least, step, base) } else { step },
+            most: most.map(|most| scaled(most, step, base)),
+        });
+    }
+    values
+}
+
+/// Lists the steps past `current`, the nearest first.
+fn beyond<T: Copy + PartialOrd>(steps: &[T], current: T, direction: Direction) -> Vec<T> {
     let steps = steps.iter().copied();
     match direction {
-        Direction::Smaller => steps.rev().filter(|step| *step < here).collect(),
-        Direction::Larger => steps.filter(|step| *step > here).collect(),
+        Direction::Smaller => steps.rev().filter(|step| *step < current).collect(),
+        Direction::Larger => steps.filter(|step| *step > current).collect(),
     }
 }
 
-/// Multiplies a duration by `to / from`, and rounds it to whole milliseconds.
+/// Multiplies a duration by `to / from`, and rounds it up to whole milliseconds.
 fn scaled(span: Span, to: Span, from: Span) -> Span {
     if from == Span::ZERO {
         return to;

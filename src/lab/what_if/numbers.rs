@@ -1,4 +1,6 @@
-//! The few numbers of a run that are most worth changing.
+//! The few numeric settings of a run that are most worth changing, which the what-if menu offers.
+//!
+//! That menu reruns the scenario with one setting changed.
 
 use crate::faults::FaultSpec;
 use crate::lab::Session;
@@ -10,31 +12,37 @@ use crate::sim::{Address, CorruptionSite};
 /// The most callers of a service whose timeouts and attempts are listed.
 const CALLERS_MAX: usize = 2;
 
-/// A setting's path, and what a sentence calls it.
-type Named = (&'static str, &'static str);
+/// A row of the tables below: a setting's path and its title.
+type PathAndTitle = (&'static str, &'static str);
 
+/// A numeric setting.
 #[derive(Debug)]
 pub(crate) struct Number {
+    /// The path that `--set` accepts, such as `network.loss`.
     pub path: String,
+    /// The name for use in a sentence, such as `share of lost messages`.
     pub title: String,
 }
 
-/// Lists the strengths of the faults, and then the numbers of the protocol or the faulty service.
-pub(crate) fn main(session: &Session, faults: &[&AssessedFault]) -> Vec<Number> {
+/// Lists the settings that say how severe each fault is, and then those of the protocol and the
+/// network or, in a service graph, those of the faulty service.
+pub(crate) fn worth_changing(session: &Session, faults: &[&AssessedFault]) -> Vec<Number> {
     let mut numbers = Vec::new();
     for AssessedFault { fault, .. } in faults {
+        let id = fault.id;
         for (field, title) in strengths(fault.spec.inner()) {
-            let id = fault.id;
             numbers
                 .push(Number { path: format!("{id}.{field}"), title: format!("{title} for {id}") });
         }
     }
+
     if let Some(graph) = session.scenario().service_graph() {
         let faulty = faults.iter().find_map(|fault| fault.targets.first());
         numbers.extend(of_services(&graph, faulty.copied()));
         return numbers;
     }
-    let own = match session.custom_protocol() {
+
+    let specific = match session.custom_protocol() {
         Some(_) => &[],
         None => of_protocol(&session.scenario().protocol),
     };
@@ -43,13 +51,14 @@ pub(crate) fn main(session: &Session, faults: &[&AssessedFault]) -> Vec<Number> 
         ("network.latency", "message delay"),
         ("network.loss", "share of lost messages"),
     ];
-    for (path, title) in own.iter().chain(&common) {
+    for (path, title) in specific.iter().chain(&common) {
         numbers.push(Number { path: (*path).to_owned(), title: (*title).to_owned() });
     }
     numbers
 }
 
-fn strengths(fault: &FaultSpec) -> &'static [Named] {
+/// Lists the fields that say how severe a fault is.
+fn strengths(fault: &FaultSpec) -> &'static [PathAndTitle] {
     match fault {
         FaultSpec::CrashRecovery { .. } | FaultSpec::Kill { .. } => &[("down", "downtime")],
         FaultSpec::SendOmission { .. }
@@ -85,13 +94,13 @@ pub(crate) fn protocol_paths(protocol: &ProtocolSpec) -> Vec<&'static str> {
     of_protocol(protocol).iter().map(|(path, _)| *path).collect()
 }
 
-const fn of_protocol(protocol: &ProtocolSpec) -> &'static [Named] {
-    const ELECTION: Named = ("election_timeout", "election timeout");
-    const HEARTBEAT: Named = ("heartbeat", "heartbeat interval");
-    const PREPARE: Named = ("prepare_quorum", "prepare quorum");
-    const ACCEPT: Named = ("accept_quorum", "accept quorum");
-    const VOTE: Named = ("vote_timeout", "vote timeout");
-    const DECISION: Named = ("decision_timeout", "decision timeout");
+const fn of_protocol(protocol: &ProtocolSpec) -> &'static [PathAndTitle] {
+    const ELECTION: PathAndTitle = ("election_timeout", "election timeout");
+    const HEARTBEAT: PathAndTitle = ("heartbeat", "heartbeat interval");
+    const PREPARE: PathAndTitle = ("prepare_quorum", "prepare quorum");
+    const ACCEPT: PathAndTitle = ("accept_quorum", "accept quorum");
+    const VOTE: PathAndTitle = ("vote_timeout", "vote timeout");
+    const DECISION: PathAndTitle = ("decision_timeout", "decision timeout");
     match protocol {
         ProtocolSpec::Raft(_) => &[ELECTION, HEARTBEAT],
         ProtocolSpec::MultiPaxos(_) => &[ELECTION, PREPARE, ACCEPT],
@@ -116,27 +125,38 @@ const fn of_protocol(protocol: &ProtocolSpec) -> &'static [Named] {
     }
 }
 
-/// Lists the numbers of the service with the `faulty` instance, or else of the last service.
+/// Lists the numbers of the service with the `faulty` instance, or else of the last service: its
+/// callers' timeouts and attempts, its replicas, and the request rate of the first traffic source.
 fn of_services(graph: &ServiceGraph, faulty: Option<Address>) -> Vec<Number> {
     let services = &graph.parts;
-    let own = services.iter().position(|service| service.copies().any(|node| Some(node) == faulty));
-    let Some(index) = own.or(services.iter().rposition(|service| !service.is_outside())) else {
-        return Vec::new();
-    };
+    let with_fault =
+        services.iter().position(|service| service.copies().any(|node| Some(node) == faulty));
+    // An outside service is a traffic source, which stands for the clients.
+    let last = services.iter().rposition(|service| !service.is_outside());
+    let Some(index) = with_fault.or(last) else { return Vec::new() };
     let name = &services[index].name;
+
     let mut numbers = Vec::new();
-    let mut add = |path: String, title: String| numbers.push(Number { path, title });
-    for caller in services.iter().filter(|caller| caller.needs.contains(&index)).take(CALLERS_MAX) {
-        let caller = &caller.name;
-        add(format!("{caller}.{name}.timeout"), format!("timeout from {caller} to {name}"));
-        add(
-            format!("{caller}.{name}.attempts"),
-            format!("number of attempts from {caller} to {name}"),
-        );
+    let callers = services.iter().filter(|caller| caller.needs.contains(&index));
+    for caller in callers.map(|caller| &caller.name).take(CALLERS_MAX) {
+        numbers.push(Number {
+            path: format!("{caller}.{name}.timeout"),
+            title: format!("timeout from {caller} to {name}"),
+        });
+        numbers.push(Number {
+            path: format!("{caller}.{name}.attempts"),
+            title: format!("number of attempts from {caller} to {name}"),
+        });
     }
-    add(format!("{name}.replicas"), format!("number of replicas of {name}"));
+    numbers.push(Number {
+        path: format!("{name}.replicas"),
+        title: format!("number of replicas of {name}"),
+    });
     if let Some(source) = services.iter().find(|service| service.is_outside()) {
-        add(format!("{}.rate", source.name), format!("request rate of {}", source.name));
+        numbers.push(Number {
+            path: format!("{}.rate", source.name),
+            title: format!("request rate of {}", source.name),
+        });
     }
     numbers
 }

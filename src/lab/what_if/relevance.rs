@@ -1,6 +1,13 @@
-//! Which changes could help against a fault, and which have nothing to act on.
+//! Decides which changes to a scenario could help against a fault, and which have nothing to act
+//! on.
 //!
-//! This only orders a menu. Whether a defence helps is for the comparison to show.
+//! This only orders the what-if menu. Whether a change does help is shown by rerunning with it.
+//! A *switch* turns one fault-tolerance mechanism on or off, and a protocol's *bound* is the number
+//! of faulty nodes that it tolerates.
+//!
+//! [`is_defence`] judges a change. A switch is judged by its name, in the `helps_*` tables: each
+//! arm gives the faults that the mechanism is meant for. The catalogue in `mechanisms` describes
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -19,6 +26,7 @@ const DEEP_MONITOR: &str = "monitors = [(probe: Deep, interval: \"200ms\", failu
 /// A monitor that watches the clients' own error rate, and so notices even a rare failure.
 const ANOMALY_MONITOR: &str = "monitors = [(probe: Anomaly)]";
 
+/// The coordinator in two-phase and three-phase commit.
 const COORDINATOR: Address = Address::Node(1);
 
 /// The kind of fault without which a mechanism does nothing.
@@ -29,65 +37,102 @@ pub(crate) enum Prerequisite {
     Forgery,
 }
 
-/// Returns whether a change could help against one of `faults`. `written` is the run's scenario.
+impl Prerequisite {
+    fn is_met_by(self, fault: &FaultSpec) -> bool {
+        let effect = FaultEffect::from_fault(fault.inner());
+        match self {
+            Prerequisite::CorruptData => effect == FaultEffect::CorruptData,
+            Prerequisite::ClockJump => effect == FaultEffect::WrongClock,
+            Prerequisite::Forgery => matches!(
+                effect,
+                FaultEffect::FalseMessages
+                    | FaultEffect::ConflictingMessages
+                    | FaultEffect::CorruptData
+            ),
+        }
+    }
+}
+
+/// Returns whether a change to the run's `scenario` could help against one of `faults`.
 pub(crate) fn is_defence(
     change: &Change,
     faults: &[&AssessedFault],
     run: &Assessment<'_>,
-    written: &Scenario,
+    scenario: &Scenario,
 ) -> bool {
-    let any = |applies: &dyn Fn(&AssessedFault) -> bool| faults.iter().any(|fault| applies(fault));
     match change {
-        Change::Switch { switch, on } => any(&|fault| switch_helps(switch, *on, fault, run)),
-        Change::Majorities if !quorums_intersect(written) => any(&AssessedFault::is_partition),
-        Change::Algorithm("three-phase-commit") => {
-            matches!(written.protocol, ProtocolSpec::TwoPhaseCommit(_))
-                && any(&|fault| {
-                    let has_survivors = fault.targets.len() < usize::from(written.nodes);
-                    Faulty::Down.is_due_to(fault) && hits_leader(run, fault) && has_survivors
-                })
+        Change::Switch { switch, on: true } => {
+            faults.iter().any(|fault| helps_when_on(switch, fault, run))
         }
-        Change::Algorithm("pbft") if written.protocol.entry().judged.contains(&"linearizable") => {
-            let changed = change.apply(&Scenario { switches: Vec::new(), ..written.clone() });
-            changed.is_some_and(|changed| {
-                brings_within_bound(Faulty::Lying, faults, written, &changed)
-            })
+        Change::Switch { switch, on: false } => {
+            faults.iter().any(|fault| helps_when_off(switch, fault, run))
+        }
+        // Quorums that do not intersect let both sides of a partition proceed.
+        Change::Majorities if !quorums_intersect(scenario) => {
+            faults.iter().any(|fault| fault.is_partition())
+        }
+        Change::Algorithm("three-phase-commit") => {
+            faults.iter().any(|fault| blocks_two_phase_commit(fault, run, scenario))
+        }
+        // Consider PBFT only in place of a protocol that is checked for linearizability.
+        Change::Algorithm("pbft") if scenario.protocol.entry().judged.contains(&"linearizable") => {
+            let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
+            let Some(changed) = change.apply(&without_switches) else { return false };
+            brings_within_bound(Faulty::Byzantine, faults, scenario, &changed)
         }
         Change::Algorithm(_) => false,
+        // Quorum sizes, spreading over zones and the number of nodes change what is tolerated.
         Change::Majorities | Change::Spread | Change::Nodes(_) => {
-            change.apply(written).is_some_and(|changed| {
-                brings_within_bound(Faulty::Down, faults, written, &changed)
-                    || brings_within_bound(Faulty::Lying, faults, written, &changed)
-            })
+            let Some(changed) = change.apply(scenario) else { return false };
+            brings_within_bound(Faulty::Down, faults, scenario, &changed)
+                || brings_within_bound(Faulty::Byzantine, faults, scenario, &changed)
         }
-        Change::Setting(text) => any(&|fault| concerns_faulty_service(text, fault, written)),
+        Change::Setting(text) => {
+            faults.iter().any(|fault| concerns_faulty_service(text, fault, scenario))
+        }
     }
 }
 
-/// Returns whether a fault has hit the leader, even if nobody has replaced that yet.
+/// Returns whether a fault crashes the coordinator of two-phase commit, and leaves some node
+/// running.
+fn blocks_two_phase_commit(
+    fault: &AssessedFault,
+    run: &Assessment<'_>,
+    scenario: &Scenario,
+) -> bool {
+    let has_survivors = fault.targets.len() < usize::from(scenario.nodes);
+    matches!(scenario.protocol, ProtocolSpec::TwoPhaseCommit(_))
+        && Faulty::Down.is_due_to(fault)
+        && hits_leader(run, fault)
+        && has_survivors
+}
+
+/// Returns whether a fault has hit the leader, even if no node has replaced it yet.
 fn hits_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
-    let is_commit = matches!(
+    let has_coordinator = matches!(
         run.session.scenario().protocol,
         ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_)
     );
     run.is_on_leader(fault)
         || matches!(fault.fault.spec.target(), Some(Target::Leader | Target::NextLeader))
-        || is_commit && fault.targets.contains(&COORDINATOR)
+        || (has_coordinator && fault.targets.contains(&COORDINATOR))
 }
 
 /// The two kinds of node that a protocol's bound counts.
 #[derive(Clone, Copy)]
 enum Faulty {
     Down,
-    Lying,
+    Byzantine,
 }
 
 impl Faulty {
     fn is_due_to(self, fault: &AssessedFault) -> bool {
-        use FaultEffect as E;
         match self {
-            Faulty::Down => fault.effect == E::NodesDown,
-            Faulty::Lying => matches!(fault.effect, E::ConflictingMessages | E::FalseMessages),
+            Faulty::Down => fault.effect == FaultEffect::NodesDown,
+            Faulty::Byzantine => matches!(
+                fault.effect,
+                FaultEffect::ConflictingMessages | FaultEffect::FalseMessages
+            ),
         }
     }
 
@@ -95,104 +140,193 @@ impl Faulty {
         let bound = scenario.bound();
         usize::from(match self {
             Faulty::Down => bound.down,
-            Faulty::Lying => bound.liars,
+            Faulty::Byzantine => bound.liars,
         })
     }
 }
 
-/// Returns whether the faults take more nodes than the run tolerates, but not in the changed one.
+/// Returns whether the faults affect more nodes than the `original` scenario tolerates, but not
+/// more than the `changed` one does.
 fn brings_within_bound(
     kind: Faulty,
     faults: &[&AssessedFault],
-    written: &Scenario,
+    original: &Scenario,
     changed: &Scenario,
 ) -> bool {
-    let mut hit = BTreeSet::new();
-    let mut in_domains = 0;
-    let mut alone = BTreeSet::new();
+    // Count the faulty nodes twice: as they are, and as they would be after the change, which may
+    // place them differently in the failure domains (such as zones).
+    let mut all_targets = BTreeSet::new();
+    let mut individual_targets = BTreeSet::new();
+    let mut lost_with_domains = 0;
     for fault in faults.iter().filter(|fault| kind.is_due_to(fault)) {
-        hit.extend(fault.targets.iter().copied());
+        all_targets.extend(fault.targets.iter().copied());
         match fault.fault.spec.inner() {
             // A placement is a defence only if it survives the loss of its largest domain.
-            FaultSpec::Correlated { domain, .. } => in_domains += largest_domain(changed, *domain),
+            FaultSpec::Correlated { domain, .. } => {
+                lost_with_domains += largest_domain(changed, *domain);
+            }
+            // A fault on all nodes would hit any added nodes too.
             spec if spec.target() == Some(&Target::All) => return false,
-            _ => alone.extend(fault.targets.iter().copied()),
+            _ => individual_targets.extend(fault.targets.iter().copied()),
         }
     }
-    hit.len() > kind.tolerated(written) && in_domains + alone.len() <= kind.tolerated(changed)
+    let faulty_after_change = lost_with_domains + individual_targets.len();
+    all_targets.len() > kind.tolerated(original) && faulty_after_change <= kind.tolerated(changed)
 }
 
 /// Returns whether a fault has what the switch acts on, according to the mechanisms' catalogue.
-fn switch_helps(switch: &str, on: bool, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
-    use CorruptionSite::{Disk, Transit};
-    use FaultEffect as E;
-    use FaultSpec as F;
-    let spec = fault.fault.spec.inner();
-    let effect = fault.effect;
-    let on_leader = hits_leader(run, fault);
-    let on_follower = fault.targets.len() > usize::from(on_leader);
-    let is_partial = matches!(spec, F::Partition { kind: Cut::Partial, .. });
-    let is_lossy = matches!(effect, E::LostOutbound | E::LostInbound | E::LostBothWays);
-    let is_late = matches!(effect, E::Paused | E::DelayedMessages);
-    let is_down = Faulty::Down.is_due_to(fault);
-    let loses_leader = on_leader && (is_down || is_late || fault.is_partition());
-    let scene = run.session.scene();
-    let down = scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
-    let spare = Faulty::Down.tolerated(run.session.scenario());
-    let is_on = |switch| scene.switches.contains(&(switch, true));
-    match (switch, on) {
-        ("staged_rollout", true) => matches!(spec, F::Config { .. }),
-        ("deep_check", true) => detects(Probe::Deep, spec),
-        ("synthetic", true) => detects(Probe::Synthetic, spec),
-        ("anomaly", true) => detects(Probe::Anomaly, spec),
-        ("ejection", true) => {
-            let monitors = &run.session.scenario().monitors;
-            !on_leader && monitors.iter().any(|monitor| detects(monitor.probe, spec))
-        }
-        // It stops a node that misses the leader's heartbeats from deposing the leader.
-        ("pre_vote", true) => match effect {
-            E::LostOutbound => on_leader,
-            E::LostInbound | E::LostBothWays | E::Paused => on_follower || is_partial,
-            E::DelayedMessages => true,
-            _ => on_follower && matches!(spec, F::ClockDrift { .. }),
-        },
-        ("check_quorum", true) => {
-            effect == E::LostInbound || is_partial || on_leader && fault.is_partition()
-        }
-        ("read_index" | "check_lease", true) => loses_leader && !is_down,
-        ("fencing", true) | ("lease_reads", false) => {
-            loses_leader && !is_down || effect == E::WrongClock
-        }
-        ("cooperative" | "copy_first" | "catch_up", true) => loses_leader,
-        ("sloppy", true) => fault.is_partition() || is_down && down > spare,
-        ("sloppy", false) | ("reconnect", true) => fault.is_partition(),
-        ("reconciliation" | "read_repair" | "anti_entropy", true) => {
-            is_lossy || matches!(spec, F::CrashRecovery { .. })
-        }
-        ("suspicion", true) => is_lossy || is_late,
-        ("retry", true) => is_lossy || is_down || effect == E::DroppedRequests,
-        ("idempotency", true) => (is_lossy || is_late) && is_on("retry"),
-        ("inbox_first", true) => matches!(spec, F::Pause { .. } | F::Slow { .. }),
-        ("monotonic_clock", true) => matches!(spec, F::ClockStep { .. }),
-        ("ask_first", true) => effect == E::WrongClock,
-        // It only turns a stall into a failover.
-        ("disk_watchdog", true) => stalls_disk(spec) && on_leader && spare > 0,
-        ("sync_first", true) => matches!(
-            spec,
-            F::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. }
-                | F::ForgetfulDisk { disk: CrashDurability::UnsyncedLost, .. }
-                | F::Correlated { effect: Effect::PowerLoss, .. }
-        ),
-        ("checksum", true) => matches!(spec, F::FlipBit { place: Disk | Transit, .. }),
-        ("scrub", true) => matches!(spec, F::FlipBit { place: Disk, .. }),
-        ("update_signatures", true) if matches!(spec, F::FlipBit { .. }) => true,
-        ("signatures" | "update_signatures" | "incarnation_signatures", true) => {
-            Faulty::Lying.is_due_to(fault)
-        }
-        ("load_shedding" | "bulkhead" | "deadlines", true) => effect == E::ExtraLoad,
-        ("retry_budget" | "backoff", true) => effect == E::ExtraLoad && is_on("retry"),
+fn helps_when_on(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
+    helps_detection(switch, fault, run)
+        || helps_leadership(switch, fault, run)
+        || helps_data(switch, fault, run)
+        || helps_requests(switch, fault, run)
+}
+
+fn helps_when_off(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
+    match switch {
+        // Reads under a lease are safe only while the lease can be trusted.
+        "lease_reads" => endangers_lease(run, fault),
+        // Sloppy quorums need not intersect, so both sides of a partition can proceed.
+        "sloppy" => fault.is_partition(),
         _ => false,
     }
+}
+
+/// Judges the switches that detect a fault, or limit its spread.
+fn helps_detection(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
+    let spec = fault.fault.spec.inner();
+    let scenario = run.session.scenario();
+    match switch {
+        "staged_rollout" => matches!(spec, FaultSpec::Config { .. }),
+        "deep_check" => detects(Probe::Deep, spec),
+        "synthetic" => detects(Probe::Synthetic, spec),
+        "anomaly" => detects(Probe::Anomaly, spec),
+        // Clients can avoid a node only if a monitor detects it, and they cannot avoid the leader.
+        "ejection" => {
+            !hits_leader(run, fault)
+                && scenario.monitors.iter().any(|monitor| detects(monitor.probe, spec))
+        }
+        "suspicion" => loses_messages(fault) || delays_messages(fault),
+        "inbox_first" => matches!(spec, FaultSpec::Pause { .. } | FaultSpec::Slow { .. }),
+        "monotonic_clock" => matches!(spec, FaultSpec::ClockStep { .. }),
+        // The watchdog crashes a node whose disk hangs. That helps only if the node is the leader,
+        // and another can replace it.
+        "disk_watchdog" => {
+            stalls_disk(spec) && hits_leader(run, fault) && Faulty::Down.tolerated(scenario) > 0
+        }
+        _ => false,
+    }
+}
+
+/// Judges the switches that concern the election or replacement of a leader.
+fn helps_leadership(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
+    let spec = fault.fault.spec.inner();
+    let on_leader = hits_leader(run, fault);
+    let on_follower = if on_leader { fault.targets.len() > 1 } else { !fault.targets.is_empty() };
+    let is_partial_partition = matches!(spec, FaultSpec::Partition { kind: Cut::Partial, .. });
+    match switch {
+        // Pre-vote stops a node that misses the leader's heartbeats from deposing the leader. Each
+        // arm is a way to miss them, and the last is a follower whose clock drifts.
+        "pre_vote" => match fault.effect {
+            FaultEffect::LostOutbound => on_leader,
+            FaultEffect::LostInbound | FaultEffect::LostBothWays | FaultEffect::Paused => {
+                on_follower || is_partial_partition
+            }
+            FaultEffect::DelayedMessages => true,
+            _ => on_follower && matches!(spec, FaultSpec::ClockDrift { .. }),
+        },
+        // A leader that no longer hears from a quorum steps down.
+        "check_quorum" => {
+            fault.effect == FaultEffect::LostInbound
+                || is_partial_partition
+                || (on_leader && fault.is_partition())
+        }
+        "read_index" | "check_lease" => may_leave_stale_leader(run, fault),
+        "fencing" => endangers_lease(run, fault),
+        // Cooperative termination, synchronous replication, and a new primary's catch-up.
+        "cooperative" | "copy_first" | "catch_up" => loses_leader(run, fault),
+        _ => false,
+    }
+}
+
+/// Judges the switches that keep data available, consistent and intact.
+fn helps_data(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
+    use CorruptionSite::{Disk, Transit};
+    let spec = fault.fault.spec.inner();
+    match switch {
+        "sloppy" => {
+            fault.is_partition() || (Faulty::Down.is_due_to(fault) && has_too_many_down(run))
+        }
+        "reconnect" => fault.is_partition(),
+        "reconciliation" | "read_repair" | "anti_entropy" => {
+            loses_messages(fault) || matches!(spec, FaultSpec::CrashRecovery { .. })
+        }
+        // A write first queries the replicas for their versions, and picks a higher one.
+        "ask_first" => fault.effect == FaultEffect::WrongClock,
+        // A node calls fsync before it acknowledges a write.
+        "sync_first" => matches!(
+            spec,
+            FaultSpec::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. }
+                | FaultSpec::ForgetfulDisk { disk: CrashDurability::UnsyncedLost, .. }
+                | FaultSpec::Correlated { effect: Effect::PowerLoss, .. }
+        ),
+        "checksum" => matches!(spec, FaultSpec::FlipBit { place: Disk | Transit, .. }),
+        "scrub" => matches!(spec, FaultSpec::FlipBit { place: Disk, .. }),
+        "update_signatures" if matches!(spec, FaultSpec::FlipBit { .. }) => true,
+        "signatures" | "update_signatures" | "incarnation_signatures" => {
+            Faulty::Byzantine.is_due_to(fault)
+        }
+        _ => false,
+    }
+}
+
+/// Judges the switches that concern retries and overload.
+fn helps_requests(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool {
+    match switch {
+        "retry" => {
+            loses_messages(fault)
+                || matches!(fault.effect, FaultEffect::NodesDown | FaultEffect::DroppedRequests)
+        }
+        "idempotency" => (loses_messages(fault) || delays_messages(fault)) && has_retries(run),
+        "load_shedding" | "bulkhead" | "deadlines" => fault.effect == FaultEffect::ExtraLoad,
+        "retry_budget" | "backoff" => fault.effect == FaultEffect::ExtraLoad && has_retries(run),
+        _ => false,
+    }
+}
+
+fn loses_messages(fault: &AssessedFault) -> bool {
+    matches!(
+        fault.effect,
+        FaultEffect::LostOutbound | FaultEffect::LostInbound | FaultEffect::LostBothWays
+    )
+}
+
+fn delays_messages(fault: &AssessedFault) -> bool {
+    matches!(fault.effect, FaultEffect::Paused | FaultEffect::DelayedMessages)
+}
+
+/// Returns whether a fault crashes, delays or partitions the leader.
+fn loses_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    hits_leader(run, fault)
+        && (Faulty::Down.is_due_to(fault) || delays_messages(fault) || fault.is_partition())
+}
+
+fn may_leave_stale_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    loses_leader(run, fault) && !Faulty::Down.is_due_to(fault)
+}
+
+fn endangers_lease(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    may_leave_stale_leader(run, fault) || fault.effect == FaultEffect::WrongClock
+}
+
+fn has_too_many_down(run: &Assessment<'_>) -> bool {
+    let nodes = run.session.scene().nodes;
+    let down = nodes.iter().filter(|node| node.life == ProcessState::Down).count();
+    down > Faulty::Down.tolerated(run.session.scenario())
+}
+
+fn has_retries(run: &Assessment<'_>) -> bool {
+    run.session.scene().switches.contains(&("retry", true))
 }
 
 fn stalls_disk(fault: &FaultSpec) -> bool {
@@ -202,7 +336,8 @@ fn stalls_disk(fault: &FaultSpec) -> bool {
     }
 }
 
-/// Returns whether a kind of monitor can notice a gray failure.
+/// Returns whether a kind of monitor can notice a gray failure. A ping notices none. Wrong content
+/// takes a synthetic request, and a gray link shows only in the clients' own error rate.
 const fn detects(probe: Probe, fault: &FaultSpec) -> bool {
     match fault {
         FaultSpec::Gray { .. } | FaultSpec::Leak { .. } => !matches!(probe, Probe::Ping),
@@ -214,9 +349,9 @@ const fn detects(probe: Probe, fault: &FaultSpec) -> bool {
 
 /// Returns whether an override changes a service with the fault, or a call to it.
 fn concerns_faulty_service(text: &str, fault: &AssessedFault, scenario: &Scenario) -> bool {
-    let (Some(graph), Ok((path, _))) = (scenario.service_graph(), overrides::parts(text)) else {
-        return false;
-    };
+    let Some(graph) = scenario.service_graph() else { return false };
+    let Ok((path, _)) = overrides::parts(text) else { return false };
+    // More workers or a larger pool cannot help a service that is down.
     let adds_capacity = matches!(path.rsplit('.').next(), Some("pool" | "workers"));
     if adds_capacity && Faulty::Down.is_due_to(fault) {
         return false;
@@ -246,30 +381,27 @@ pub(crate) fn monitors_against(
     for (probe, name) in
         [(Probe::Deep, "with a deep health check"), (Probe::Anomaly, "with anomaly detection")]
     {
-        let change = faults.iter().find_map(|fault| better_monitor(probe, fault, scenario));
-        rows.extend(change.map(|change| (name, change)));
+        if let Some(change) = faults.iter().find_map(|fault| better_monitor(probe, fault, scenario))
+        {
+            rows.push((name, change));
+        }
     }
     rows
 }
 
 /// Returns the fault that a mechanism needs, if the run neither has nor schedules one.
 pub(crate) fn missing_prerequisite(change: &Change, session: &Session) -> Option<Prerequisite> {
-    use FaultEffect as E;
-    let (prerequisite, effects): (_, &[E]) = match change {
-        Change::Switch { switch: "checksum" | "scrub", .. } => {
-            (Prerequisite::CorruptData, &[E::CorruptData])
-        }
-        Change::Switch { switch: "monotonic_clock", .. } => {
-            (Prerequisite::ClockJump, &[E::WrongClock])
-        }
-        Change::Switch { switch: "update_signatures" | "incarnation_signatures", .. } => {
-            (Prerequisite::Forgery, &[E::FalseMessages, E::ConflictingMessages, E::CorruptData])
-        }
+    let Change::Switch { switch, .. } = change else { return None };
+    let prerequisite = match *switch {
+        "checksum" | "scrub" => Prerequisite::CorruptData,
+        "monotonic_clock" => Prerequisite::ClockJump,
+        "update_signatures" | "incarnation_signatures" => Prerequisite::Forgery,
         _ => return None,
     };
-    let so_far = session.at_end().faults().into_iter().map(|(fault, _)| fault.spec);
-    let scheduled = session.scenario().faults.iter().map(|planned| planned.fault.clone());
-    let mut all = so_far.chain(scheduled);
-    let has_one = all.any(|spec| effects.contains(&FaultEffect::from_fault(spec.inner())));
-    (!has_one).then_some(prerequisite)
+
+    let injected = session.at_end().faults();
+    let scheduled = &session.scenario().faults;
+    let is_met = injected.iter().any(|(fault, _)| prerequisite.is_met_by(&fault.spec))
+        || scheduled.iter().any(|planned| prerequisite.is_met_by(&planned.fault));
+    if is_met { None } else { Some(prerequisite) }
 }

@@ -1,7 +1,14 @@
 //! The settings of a run with their present values, under the names that `--set` accepts.
+//!
+//! They are found by writing the scenario as RON and walking through its tokens, so a value is
+//! identified by the index of its first token. A nested field gets a dotted name, such as
+//! `network.latency`. *Switches*, which turn mechanisms on and off, are added after the fields.
+
+use itertools::Itertools;
 
 use crate::lab::parse::former_names;
 use crate::lab::parse::translate_ron_errors::{Wording, same_name};
+use crate::lab::scenario::setting_path::NamedValue;
 use crate::lab::scenario::setting_path::TokenizedScenario;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{build_simulation, overrides};
@@ -13,13 +20,15 @@ use crate::sim::{Address, Span};
 
 /// The sizes that default to a majority of the nodes.
 const QUORUMS: [&str; 4] = ["read", "write", "prepare_quorum", "accept_quorum"];
+/// In an incident (a model of a real outage), each simulated second stands for a minute.
+const INCIDENT_TIME_SCALE: u64 = 60;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Setting {
     pub name: String,
     /// The value as `--set` takes it.
     pub value: String,
-    /// Where the value is in the scenario's text. A switch is not in that text.
+    /// The index of the value's first token in the scenario's text. A switch is not in that text.
     token: Option<usize>,
 }
 
@@ -31,6 +40,7 @@ pub(crate) struct Settings {
 }
 
 impl Setting {
+    /// Returns whether the setting names the nodes of a fault.
     pub fn is_target(&self) -> bool {
         [".node", ".nodes", ".isolate"].iter().any(|field| self.name.ends_with(field))
     }
@@ -47,25 +57,21 @@ impl Setting {
 
 impl Settings {
     pub fn of(session: &Session) -> Settings {
+        // Drop the scenario's place in the fault matrix and its expectations, which are not
+        // settings.
         let scenario = Scenario { cell: None, expect: Vec::new(), ..for_rerun(session) };
         let text = scenario.to_ron();
-        let mut list = List { written: TokenizedScenario::new(&text), all: Vec::new() };
-        list.add_scenario(&scenario, session.custom_protocol().is_some());
+        let mut collector =
+            Collector { tokens: TokenizedScenario::new(&text), settings: Vec::new() };
+        collector.add_scenario(&scenario, session.custom_protocol().is_some());
+
         let accepted = build_simulation::switches(&scenario);
         for (switch, on) in session.switches_of_branch() {
-            if !accepted.contains(&switch) {
-                continue;
-            }
-            let token = list.written.find(switch);
-            if list.all.iter().all(|known| token.is_none() || known.token != token) {
-                list.all.push(Setting {
-                    name: switch.to_owned(),
-                    value: on.to_string(),
-                    token: None,
-                });
+            if accepted.contains(&switch) {
+                collector.add_switch(switch, on);
             }
         }
-        Settings { all: list.all, scenario }
+        Settings { all: collector.settings, scenario }
     }
 
     pub fn named(&self, name: &str) -> Option<&Setting> {
@@ -75,7 +81,8 @@ impl Settings {
     /// Returns a setting's value, or the size of a quorum that is left at a majority.
     pub fn number(&self, setting: &Setting) -> String {
         if setting.value == "None" && QUORUMS.contains(&setting.name.as_str()) {
-            return (self.scenario.nodes / 2 + 1).to_string();
+            let majority = self.scenario.nodes / 2 + 1;
+            return majority.to_string();
         }
         setting.value.clone()
     }
@@ -84,15 +91,20 @@ impl Settings {
     /// such as `timeout` could mean several.
     pub fn find(&self, path: &str) -> Option<Setting> {
         let text = self.scenario.to_ron();
-        let written = TokenizedScenario::new(&text);
-        let token = written.find(&overrides::with_fault_id(&self.scenario, path));
+        let tokens = TokenizedScenario::new(&text);
+        let token = tokens.find(&overrides::with_fault_id(&self.scenario, path));
+        // Match a field by its token, and a switch, which has none, by its name.
         let listed = self.all.iter().find(|setting| match setting.token {
             Some(_) => setting.token == token,
             None => same_name(&setting.name, setting_id(path)),
         });
-        let unlisted =
-            || Some(Setting { name: path.to_owned(), value: value_at(&written, token?), token });
-        listed.cloned().or_else(unlisted)
+        // A path can also reach a field that is not listed in `all`.
+        match listed {
+            Some(setting) => Some(setting.clone()),
+            None => {
+                Some(Setting { name: path.to_owned(), value: value_at(&tokens, token?), token })
+            }
+        }
     }
 
     /// Checks that the comma-separated settings in `text` are valid, and change something.
@@ -105,76 +117,108 @@ impl Settings {
     }
 }
 
-/// If a value is a duration, returns how long that is on an incident's clock, where each simulated
-/// second is a minute.
+/// If a value is a duration, returns how long that is in the real outage that an incident models.
 pub(crate) fn outage_time(value: &str) -> Option<Span> {
-    Some(Span(Span::parse(value).ok()?.0.checked_mul(60)?))
+    Some(Span(Span::parse(value).ok()?.0.checked_mul(INCIDENT_TIME_SCALE)?))
 }
 
-/// How the fields of a part of the scenario are named today.
+/// Selects the table of renamed fields. A scenario is serialised with its fields' former names, but
+/// the user sees the current ones.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Naming {
+    /// No table: the field was never renamed.
     AsWritten,
     Scenario,
     Service,
 }
 
-struct List<'a> {
-    written: TokenizedScenario<'a>,
-    all: Vec<Setting>,
+impl Naming {
+    /// Returns the current name of a field whose path begins with `prefix`.
+    fn current_name<'a>(self, prefix: &str, field: &'a str) -> &'a str {
+        match self {
+            Naming::AsWritten => field,
+            Naming::Scenario => former_names::current_field(field),
+            // `asks` became `mix` in a service, but `depends_on` in its health check.
+            Naming::Service if field == "asks" && prefix.ends_with(".health_check.") => {
+                "depends_on"
+            }
+            Naming::Service => renamed_fields::current_names(field).next().unwrap_or(field),
+        }
+    }
 }
 
-impl List<'_> {
+/// Collects the settings from a scenario's tokens. Each `at` is the index of a value's first token.
+struct Collector<'a> {
+    tokens: TokenizedScenario<'a>,
+    settings: Vec<Setting>,
+}
+
+impl Collector<'_> {
     fn add_scenario(&mut self, scenario: &Scenario, is_custom: bool) {
         let is_graph = scenario.services().is_some();
-        for (field, at) in self.written.fields(0) {
+        for NamedValue { name: field, value: at } in self.tokens.fields(0) {
             match field.as_str() {
+                // List services and protocol options without a prefix, as in `election_timeout`.
                 "protocol" if is_graph => self.add_items("", at, Naming::Service),
                 "protocol" if !is_custom => self.add_fields("", at, Naming::AsWritten),
+                // Leave out the settings of a single cluster if the scenario is a service graph.
                 "nodes" | "disk" | "service" | "workload" if is_graph => {}
                 "service" if scenario.service.is_none() => {}
                 "nodes" | "network" | "disk" | "service" | "workload" | "bounds" => {
                     self.add(field, at, Naming::Scenario);
                 }
                 "monitors" => self.add_items("monitors.", at, Naming::Scenario),
-                "faults" => {
-                    let faults = self.written.fields(at).into_iter();
-                    for ((_, fault), number) in faults.zip(scenario.fault_ids()) {
-                        self.add_fields(&format!("{number}."), fault, Naming::AsWritten);
-                    }
-                }
+                "faults" => self.add_faults(scenario, at),
                 _ => {}
             }
         }
     }
 
+    /// Adds the fields of each scheduled fault, under the fault's id.
+    fn add_faults(&mut self, scenario: &Scenario, at: usize) {
+        let faults = self.tokens.fields(at).into_iter();
+        for (fault, id) in faults.zip(scenario.fault_ids()) {
+            self.add_fields(&format!("{id}."), fault.value, Naming::AsWritten);
+        }
+    }
+
+    /// Adds a switch, unless it is already listed as a field of the scenario.
+    fn add_switch(&mut self, switch: &str, on: bool) {
+        let token = self.tokens.find(switch);
+        let is_listed = token.is_some() && self.settings.iter().any(|known| known.token == token);
+        if !is_listed {
+            self.settings.push(Setting {
+                name: switch.to_owned(),
+                value: on.to_string(),
+                token: None,
+            });
+        }
+    }
+
     /// Adds the members of a list or a map, whose names are the user's own.
     fn add_items(&mut self, prefix: &str, at: usize, naming: Naming) {
-        for (name, item) in self.written.fields(at) {
+        for NamedValue { name, value: item } in self.tokens.fields(at) {
             self.add_fields(&format!("{prefix}{name}."), item, naming);
         }
     }
 
     fn add_fields(&mut self, prefix: &str, at: usize, naming: Naming) {
-        let fields = self.written.fields(at);
-        let needs = fields.iter().find(|(field, _)| field == "needs");
-        let dependencies = needs.map(|(_, map)| self.written.fields(*map)).unwrap_or_default();
-        for (field, value) in fields {
-            let name = match naming {
-                Naming::AsWritten => &field,
-                Naming::Scenario => former_names::current_field(&field),
-                Naming::Service if field == "asks" && prefix.ends_with(".health_check.") => {
-                    "depends_on"
-                }
-                Naming::Service => renamed_fields::current_names(&field).next().unwrap_or(&field),
-            };
+        let fields = self.tokens.fields(at);
+        let dependencies = match fields.iter().find(|field| field.name == "needs") {
+            Some(needs) => self.tokens.fields(needs.value),
+            None => Vec::new(),
+        };
+        for NamedValue { name: field, value } in fields {
+            let name = naming.current_name(prefix, &field);
             match field.as_str() {
                 "id" => {}
-                // A path may omit these two.
+                // `--set` lets a path omit `needs` (a service's dependencies) and `fault`, so list
+                // their contents without that name.
                 "needs" => self.add_items(prefix, value, naming),
                 "fault" => self.add_fields(prefix, value, naming),
-                // A dependency called `cache` hides the service's own cache, but not its former name.
-                _ if dependencies.iter().any(|(service, _)| service == name) => {
+                // A dependency may have the current name of a field, such as `cache`. The path then
+                // means the dependency, so list the field under its former name.
+                _ if dependencies.iter().any(|service| service.name == name) => {
                     self.add(format!("{prefix}{field}"), value, naming);
                 }
                 _ => self.add(format!("{prefix}{name}"), value, naming),
@@ -182,33 +226,41 @@ impl List<'_> {
         }
     }
 
+    /// Adds a value or, if it is a struct, its fields.
     fn add(&mut self, name: String, at: usize, naming: Naming) {
-        let is_collection = matches!(self.written.token_text(at), "[" | "{");
-        if !is_collection && !self.written.fields(at).is_empty() {
+        let is_collection = matches!(self.tokens.token_text(at), "[" | "{");
+        if !is_collection && !self.tokens.fields(at).is_empty() {
             return self.add_fields(&format!("{name}."), at, naming);
         }
-        // `After` and its fault can both have `lasts`, and a path reaches only the first.
-        if self.all.iter().all(|known| known.name != name) {
-            self.all.push(Setting { name, value: value_at(&self.written, at), token: Some(at) });
+        // Keep the first of two settings with one name, since a path reaches only that one. For
+        // example, the trigger `After` and the fault that it wraps can both have `lasts`.
+        if self.settings.iter().all(|known| known.name != name) {
+            self.settings.push(Setting {
+                name,
+                value: value_at(&self.tokens, at),
+                token: Some(at),
+            });
         }
     }
 }
 
-/// Returns a value on one line, without the quotes and the wrappers that an override can do without.
-fn value_at(written: &TokenizedScenario<'_>, at: usize) -> String {
-    let length = written.skip_value(at) - at;
-    match written.token_text(at) {
+/// Returns a value on one line, without the quotes and the wrappers that an override can do
+/// without.
+fn value_at(tokens: &TokenizedScenario<'_>, at: usize) -> String {
+    let length = tokens.skip_value(at) - at;
+    match tokens.token_text(at) {
         plain if length == 1 => plain.to_owned(),
-        "Fixed" | "Uniform" if length == 4 => written.token_text(at + 2).to_owned(),
-        "Node" | "Nodes" if let Some(nodes) = addresses(written, at) => nodes,
-        _ => written.text[written.range(at)].split_whitespace().collect::<Vec<_>>().join(" "),
+        // The four tokens are those of `Fixed("5ms")`.
+        "Fixed" | "Uniform" if length == 4 => tokens.token_text(at + 2).to_owned(),
+        "Node" | "Nodes" if let Some(nodes) = addresses(tokens, at) => nodes,
+        _ => tokens.text[tokens.range(at)].split_whitespace().join(" "),
     }
 }
 
 /// Writes the target `Nodes(["n1", "n2"])` as `n1 n2`. Returns `None` if it names services.
-fn addresses(written: &TokenizedScenario<'_>, at: usize) -> Option<String> {
-    let tokens = (at + 1..written.skip_value(at)).map(|token| written.token_text(token));
-    let names: Vec<&str> = tokens.filter(|token| !"([,])".contains(token)).collect();
+fn addresses(tokens: &TokenizedScenario<'_>, at: usize) -> Option<String> {
+    let texts = (at + 1..tokens.skip_value(at)).map(|token| tokens.token_text(token));
+    let names: Vec<&str> = texts.filter(|text| !"([,])".contains(text)).collect();
     let are_nodes = names.iter().all(|name| name.parse::<Address>().is_ok());
     (are_nodes && !names.is_empty()).then(|| names.join(" "))
 }

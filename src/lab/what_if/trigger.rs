@@ -1,4 +1,10 @@
 //! Finds an action that activates a latent fault, by trying each in a copy of the run.
+//!
+//! A fault is *latent* until it changes the run. For example, a flipped bit does nothing until it
+//! is read.
+//!
+//! The actions that act on a node directly use *manual mode*, in which the clock is stopped and
+//! each command is a [`Sentence`].
 
 use crate::faults::classes::crash_recovery;
 use crate::faults::{FaultSpec, Target};
@@ -10,19 +16,23 @@ use crate::sim::{Address, FaultId, ProcessState, Span};
 /// How long a copy runs, in simulated time and in steps.
 const PERIOD: Span = Span::secs(5);
 const STEPS_MAX: u64 = 20_000;
+/// The number of steps between two checks for the activation.
 const STEPS_PER_SLICE: u64 = 250;
-/// An election can be lost, and a fault can spare a request, so these are repeated at this interval.
+/// The node may lose its election, and a fault may spare a single request. So those actions are
+/// tried up to `ATTEMPTS_MAX` times, at this interval.
 const REPEAT_AFTER: Span = Span::millis(503);
-const TRIES_MAX: u64 = 4;
+const ATTEMPTS_MAX: u64 = 4;
 
 /// What a user can do about the node that has a latent fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trigger {
     /// Nothing: the fault acts by itself.
     Wait,
-    /// Lets its timeout expire, so that it becomes the leader.
+    /// Expires the node's timer, so that it starts an election.
     Elect,
+    /// Sends a write to the node.
     Write,
+    /// Sends a read to the node.
     Read,
     Restart,
     /// Crashes the leader, which is another node.
@@ -42,40 +52,47 @@ impl Trigger {
 
     /// Returns whether the fault on `node` is activated if this is done now.
     pub fn activates(self, session: &Session, fault: FaultId, node: Address) -> bool {
-        let (tries, period) = match self {
-            Trigger::Elect | Trigger::Write | Trigger::Read => (TRIES_MAX, REPEAT_AFTER),
+        let (attempts, period) = match self {
+            Trigger::Elect | Trigger::Write | Trigger::Read => (ATTEMPTS_MAX, REPEAT_AFTER),
             Trigger::Wait | Trigger::Restart | Trigger::Failover => (1, PERIOD),
         };
         let mut run = session.clone();
-        for _ in 0..tries {
-            if self.apply(&mut run, node).is_none() {
+        for _ in 0..attempts {
+            if !self.try_apply(&mut run, node) {
                 return false;
             }
-            if run_until_active(&mut run, fault, period, STEPS_MAX / tries) {
-                return self != Trigger::Elect || leads(&run, node);
+            if run_until_active(&mut run, fault, period, STEPS_MAX / attempts) {
+                // An election counts only if the node has won it.
+                return self != Trigger::Elect || is_leader(&run, node);
             }
         }
         false
     }
 
-    fn apply(self, run: &mut Session, node: Address) -> Option<()> {
-        let request =
-            |writes| Sentence::Request { client: Address::Client(1), writes, key: 1, node };
+    /// Carries out the action for `node`. Returns whether that was possible.
+    fn try_apply(self, run: &mut Session, node: Address) -> bool {
+        let client = Address::Client(1);
         match self {
-            Trigger::Wait => Some(()),
-            Trigger::Elect if leads(run, node) || run.scene().leader().is_none() => None,
-            Trigger::Elect => by_hand(run, &Sentence::Fire { who: node, timer: None }),
-            Trigger::Write => by_hand(run, &request(true)),
-            Trigger::Read => by_hand(run, &request(false)),
-            Trigger::Restart => restart(run, node),
-            Trigger::Failover => {
-                let leader = run.scene().leader().filter(|leader| *leader != node)?;
-                inject(run, FaultSpec::CrashStop { node: Target::Node(leader) })
+            Trigger::Wait => true,
+            // An election applies only if another node is the leader now.
+            Trigger::Elect if is_leader(run, node) || run.scene().leader().is_none() => false,
+            Trigger::Elect => try_manually(run, &Sentence::Fire { owner: node, timer: None }),
+            Trigger::Write | Trigger::Read => {
+                let writes = self == Trigger::Write;
+                try_manually(run, &Sentence::Request { client, writes, key: 1, node })
             }
+            Trigger::Restart => try_restart(run, node),
+            Trigger::Failover => match run.scene().leader() {
+                Some(leader) if leader != node => {
+                    try_inject(run, FaultSpec::CrashStop { node: Target::Node(leader) })
+                }
+                _ => false,
+            },
         }
     }
 }
 
+/// Runs for at most `period` and `steps_max`. Returns whether the fault has been activated.
 fn run_until_active(run: &mut Session, fault: FaultId, period: Span, steps_max: u64) -> bool {
     let end = run.clock() + period;
     for _ in 0..steps_max / STEPS_PER_SLICE {
@@ -87,40 +104,48 @@ fn run_until_active(run: &mut Session, fault: FaultId, period: Span, steps_max: 
     run.activation_of(fault).is_some()
 }
 
-fn leads(run: &Session, node: Address) -> bool {
+fn is_leader(run: &Session, node: Address) -> bool {
     run.scene().leader() == Some(node)
 }
 
-fn inject(run: &mut Session, fault: FaultSpec) -> Option<()> {
+fn try_inject(run: &mut Session, fault: FaultSpec) -> bool {
     if run.refusal(&fault).is_some() {
-        return None;
+        return false;
     }
     run.apply(RunCommand::Inject { fault, heal_after: None });
-    Some(())
+    true
 }
 
-/// Stops the clock, carries out a sentence, and starts the clock again.
-fn by_hand(run: &mut Session, sentence: &Sentence) -> Option<()> {
+/// Stops the clock, carries out a command of manual mode, and starts the clock again. Returns false
+/// for a service graph, and for a command that is invalid or would do nothing.
+fn try_manually(run: &mut Session, command: &Sentence) -> bool {
     if run.scenario().services().is_some() {
-        return None;
+        return false;
     }
-    run.apply(RunCommand::say(&Sentence::Stop));
-    run.try_sentence(&sentence.to_string()).ok()?;
-    run.apply(RunCommand::say(sentence));
-    run.apply(RunCommand::say(&Sentence::Resume));
-    Some(())
+    run.apply(RunCommand::say(&Sentence::StopClock));
+    if run.try_sentence(&command.to_string()).is_err() {
+        return false;
+    }
+    run.apply(RunCommand::say(command));
+    run.apply(RunCommand::say(&Sentence::StartClock));
+    true
 }
 
-fn restart(run: &mut Session, node: Address) -> Option<()> {
-    if run.scene().nodes.get(node.index())?.life != ProcessState::Down {
+/// Crashes and restarts a node or, if it is already down, heals the faults that crashed it.
+fn try_restart(run: &mut Session, node: Address) -> bool {
+    let Some(state) = run.scene().nodes.get(node.index()).map(|snapshot| snapshot.life) else {
+        return false;
+    };
+    if state != ProcessState::Down {
         let fault = (crash_recovery::DISK_KEPT.make)(&Target::Node(node), run.scenario().nodes);
-        return inject(run, fault);
+        return try_inject(run, fault);
     }
+
     for (fault, status) in run.faults() {
         let is_crash = FaultEffect::from_fault(&fault.spec) == FaultEffect::NodesDown;
         if is_crash && status != FaultStatus::Healed && run.targets_of(fault.id) == Some(&[node]) {
             run.apply(RunCommand::Heal(fault.id));
         }
     }
-    Some(())
+    true
 }

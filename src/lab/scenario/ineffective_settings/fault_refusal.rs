@@ -1,7 +1,11 @@
 //! The reasons for which the lab refuses to inject a fault.
 //!
-//! A fault is refused if there is nothing for it to act on. One that only waits for its moment,
+//! A fault is refused if there is nothing for it to act on. A fault that can take effect later,
 //! such as a lost fsync before the next crash, is injected as a latent fault.
+//!
+//! `refusal` checks a fault before it is injected, and considers the current state of the run.
+//! `missing_effect` explains in a report why an injected fault did nothing, from the scenario
+//! alone. A protocol's `Facts` are its fixed traits, such as whether it uses a disk.
 
 use super::service_graph;
 use crate::faults::{self, Change, Effect, FaultSpec, Target};
@@ -11,42 +15,48 @@ use crate::sim::{CorruptionSite, LieKind, NodeSnapshot, ProcessState, WorldSnaps
 use crate::workloads::Probe;
 
 impl Scenario {
-    /// Explains why the model lacks what `fault` acts on, so that it can affect no run.
+    /// Explains why `fault` can have no effect in any run of this scenario, if that is so.
     #[cfg(feature = "terminal")]
     pub(crate) fn missing_effect(&self, fault: &FaultSpec) -> Option<String> {
-        let fault = resolve_service_graph::resolve_targets(self, fault);
-        let fault = fault.inner();
-        if let Some(layout) = self.service_graph() {
-            let (reason, _) = service_graph::fault_warning(&layout, fault)?;
-            return Some(format!("In this model, {reason}."));
+        let resolved = resolve_service_graph::resolve_targets(self, fault);
+        let fault = resolved.inner();
+        if let Some(graph) = self.service_graph() {
+            let advice = service_graph::fault_warning(&graph, fault)?;
+            return Some(format!("In this model, {}.", advice.reason));
         }
         let reason =
             self.client_refusal(fault).or(missing_in_protocol(fault, self.protocol.facts()));
         reason.map(str::to_owned)
     }
 
-    /// Returns why `fault` cannot act in a run that is in the state `scene`, as a sentence for the
-    /// user. `is_custom` says that a custom protocol runs instead of the scenario's.
+    /// Returns why `fault` cannot act in a run that is in the state `snapshot`, as a sentence for
+    /// the user. `is_custom` says that a custom protocol runs instead of the scenario's.
     pub(crate) fn refusal(
         &self,
         fault: &FaultSpec,
-        scene: &WorldSnapshot,
+        snapshot: &WorldSnapshot,
         is_custom: bool,
     ) -> Option<String> {
-        if let Some(reason) = self.topology_refusal(fault).or_else(|| already_down(fault, scene)) {
+        if let Some(reason) = self.topology_refusal(fault).or_else(|| already_down(fault, snapshot))
+        {
             return Some(reason);
         }
-        if let Err(wrong) = faults::check(fault, self.nodes) {
-            return Some(format!("{}; expected {}", wrong.message, wrong.expected));
+        if let Err(error) = faults::check(fault, self.nodes) {
+            return Some(format!("{}; expected {}", error.message, error.expected));
         }
-        if let Some(layout) = self.service_graph() {
+        if let Some(graph) = self.service_graph() {
             let fault = resolve_service_graph::resolve_targets(self, fault);
-            let (reason, _) = service_graph::fault_warning(&layout, &fault)?;
-            return Some(format!("This fault would have no effect, because {reason}."));
+            let advice = service_graph::fault_warning(&graph, &fault)?;
+            return Some(format!("This fault would have no effect, because {}.", advice.reason));
         }
-        let of_protocol = || protocol_refusal(fault, self.protocol.facts(), scene);
-        let reason = self.client_refusal(fault).or_else(|| of_protocol().filter(|_| !is_custom));
-        reason.map(str::to_owned)
+        if let Some(reason) = self.client_refusal(fault) {
+            return Some(reason.to_owned());
+        }
+        // The remaining checks describe the scenario's protocol, which is not the one that runs.
+        if is_custom {
+            return None;
+        }
+        protocol_refusal(fault, self.protocol.facts(), snapshot).map(str::to_owned)
     }
 
     fn topology_refusal(&self, fault: &FaultSpec) -> Option<String> {
@@ -59,6 +69,7 @@ impl Scenario {
         })
     }
 
+    /// Returns why a fault that acts on client requests has no effect, if the run has no clients.
     fn client_refusal(&self, fault: &FaultSpec) -> Option<&'static str> {
         if self.clients() > 0 {
             return None;
@@ -79,7 +90,7 @@ impl Scenario {
     }
 }
 
-fn already_down(fault: &FaultSpec, scene: &WorldSnapshot) -> Option<String> {
+fn already_down(fault: &FaultSpec, snapshot: &WorldSnapshot) -> Option<String> {
     let (FaultSpec::CrashStop { node: Target::Node(node) }
     | FaultSpec::CrashRecovery { node: Target::Node(node), .. }
     | FaultSpec::Pause { node: Target::Node(node), .. }
@@ -87,34 +98,41 @@ fn already_down(fault: &FaultSpec, scene: &WorldSnapshot) -> Option<String> {
     else {
         return None;
     };
-    let is_down = scene.nodes.iter().any(|it| it.address == *node && it.life == ProcessState::Down);
+    let is_down = snapshot
+        .nodes
+        .iter()
+        .any(|state| state.address == *node && state.life == ProcessState::Down);
     is_down.then(|| format!("{node} has already crashed. Choose another node with the arrow keys."))
 }
 
+/// Returns why the protocol, in its current state, gives `fault` nothing to act on.
 fn protocol_refusal(
     fault: &FaultSpec,
     facts: &Facts,
-    scene: &WorldSnapshot,
+    snapshot: &WorldSnapshot,
 ) -> Option<&'static str> {
     let has_decided =
         |node: &NodeSnapshot| node.life == ProcessState::Up && node.glance.decided > 0;
     match fault {
+        // A protocol that decides only one value goes silent once all nodes know that value. These
+        // faults affect only messages between nodes.
         FaultSpec::Partition { .. }
         | FaultSpec::ChannelOmission { .. }
         | FaultSpec::SlowLink { .. }
         | FaultSpec::Withhold { .. }
         | FaultSpec::Config { change: Change::DropPeers, .. }
-            if facts.decides_once && scene.nodes.iter().all(has_decided) =>
+            if facts.decides_once && snapshot.nodes.iter().all(has_decided) =>
         {
             Some("All nodes know the chosen value and send each other nothing. Rewind first.")
         }
-        FaultSpec::OwnSetting { .. } if build_simulation::own_switches_in(scene).is_empty() => {
+        FaultSpec::OwnSetting { .. } if build_simulation::own_switches_in(snapshot).is_empty() => {
             Some("This protocol has no on/off setting that could differ between nodes.")
         }
         _ => missing_in_protocol(fault, facts),
     }
 }
 
+/// Returns why the protocol never gives `fault` anything to act on.
 fn missing_in_protocol(fault: &FaultSpec, facts: &Facts) -> Option<&'static str> {
     match fault {
         FaultSpec::ForgetfulDisk { .. }

@@ -1,4 +1,7 @@
 //! Warnings about settings that are valid but have no effect or are overridden.
+//!
+//! A *mechanism* is a fault-tolerance feature that a scenario enables in its `mechanisms` list. A
+//! *monitor* is an external health checker, and its *probe* is the kind of check that it makes.
 
 mod fault_refusal;
 mod service_graph;
@@ -7,11 +10,31 @@ use super::{Mechanism, Scenario, default_mechanisms};
 use crate::faults::classes::correlated::falls_back_to_leader;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::parse::Problem;
-use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::source_map::Step::{self, Field, Item};
 use crate::lab::parse::source_map::locate;
 use crate::protocols::ProtocolSpec;
 use crate::sim::{Choice, Rate};
 use crate::workloads::Probe;
+
+/// The two texts of a warning about a fault, mechanism or setting.
+struct Advice {
+    /// Why it has no effect. This follows "because".
+    reason: String,
+    /// What to write instead. This follows "expected".
+    expected: String,
+}
+
+impl Advice {
+    fn new(reason: &str, expected: &str) -> Advice {
+        Advice { reason: reason.to_owned(), expected: expected.to_owned() }
+    }
+
+    /// Creates the warning that `subject`, which is written at `path`, has no effect.
+    fn into_problem(self, subject: &str, path: &[Step]) -> Problem {
+        let message = format!("{subject} has no effect, because {}", self.reason);
+        Problem::at(path, message, self.expected)
+    }
+}
 
 /// How a protocol treats a retried request.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,49 +74,64 @@ fn deduplication(protocol: &ProtocolSpec) -> Deduplication {
 /// Lists the warnings for a scenario. `text` is the scenario's source file, or empty if it has
 /// none. It is used to distinguish explicit settings from defaults.
 pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
-    let loss = (scenario.network.loss == Rate::ALWAYS).then(|| {
-        let expected = "a fraction below 1, such as 0.01 for 1%";
+    let mut problems = Vec::new();
+    if scenario.network.loss == Rate::ALWAYS {
         let path = [Field("network"), Field("loss")];
-        Problem::at(&path, "this loss rate drops every message", expected)
-    });
-    // Warn about ineffective mechanisms only if the scenario changed the `mechanisms` list. The
-    // default list is the same for all scenarios, so some cannot use every entry in it.
-    let listed =
-        if scenario.mechanisms == default_mechanisms() { &[][..] } else { &scenario.mechanisms };
-    let unused = listed.iter().enumerate().filter_map(|(index, mechanism)| {
-        let (reason, expected) = why_unused(scenario, *mechanism)?;
-        let message = format!("`{mechanism:?}` has no effect, because {reason}");
-        Some(Problem::at(&[Field("mechanisms"), Item(index)], message, expected))
-    });
-    let of_services = service_graph::warnings(scenario);
-    loss.into_iter()
-        .chain(unused)
-        .chain(omitted_idempotency(scenario, text))
-        .chain(of_services)
-        .chain(ignored_targets(scenario))
-        .chain(lock_service_targets(scenario))
-        .collect()
+        let expected = "a fraction below 1, such as 0.01 for 1%";
+        problems.push(Problem::at(&path, "this loss rate drops every message", expected));
+    }
+    problems.extend(unused_mechanisms(scenario));
+    if let Some(problem) = omitted_idempotency(scenario, text) {
+        problems.push(problem);
+    }
+    problems.extend(service_graph::warnings(scenario));
+    problems.extend(ignored_targets(scenario));
+    problems.extend(lock_service_targets(scenario));
+    problems
 }
 
-fn ignored_targets(scenario: &Scenario) -> impl Iterator<Item = Problem> {
-    scenario.faults.iter().enumerate().filter_map(|(index, planned)| {
-        let FaultSpec::Correlated { domain, of: Some(of), .. } = planned.fault.inner() else {
-            return None;
-        };
-        falls_back_to_leader(of).then(|| {
-            let (id, domain) = (&planned.id, domain.word());
+fn unused_mechanisms(scenario: &Scenario) -> Vec<Problem> {
+    // Warn only if the scenario changed the `mechanisms` list. The default list is the same for all
+    // scenarios, so some cannot use every entry in it.
+    if scenario.mechanisms == default_mechanisms() {
+        return Vec::new();
+    }
+    let mut problems = Vec::new();
+    for (index, mechanism) in scenario.mechanisms.iter().enumerate() {
+        if let Some(advice) = why_unused(scenario, *mechanism) {
+            let path = [Field("mechanisms"), Item(index)];
+            problems.push(advice.into_problem(&format!("`{mechanism:?}`"), &path));
+        }
+    }
+    problems
+}
+
+/// Warns of correlated faults that ignore their `of` field, and affect the leader's failure domain.
+fn ignored_targets(scenario: &Scenario) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (index, planned) in scenario.faults.iter().enumerate() {
+        if let FaultSpec::Correlated { domain, of: Some(target), .. } = planned.fault.inner()
+            && falls_back_to_leader(target)
+        {
             let message = format!(
-                "the fault `{id}` targets the leader's {domain}, because `of` cannot select {of}"
+                "the fault `{}` targets the leader's {}, because `of` cannot select {target}",
+                planned.id,
+                domain.word()
             );
-            let expected = "`Leader`, or nodes by name";
-            Problem::at(&[Field("faults"), Item(index), Field("fault")], message, expected)
-        })
-    })
+            let path = [Field("faults"), Item(index), Field("fault")];
+            problems.push(Problem::at(&path, message, "`Leader`, or nodes by name"));
+        }
+    }
+    problems
 }
 
-/// Warns of targets that seem to mean backups, but count the lock service as one.
+/// Warns of a target such as `Followers(1)` in a primary-backup scenario. It seems to mean backups,
+/// but the lock service is a node too, and can be selected in place of one.
 fn lock_service_targets(scenario: &Scenario) -> Vec<Problem> {
-    let Some(lock) = scenario.characteristics(false).lock_service else { return Vec::new() };
+    let is_custom_protocol = false;
+    let Some(lock) = scenario.characteristics(is_custom_protocol).lock_service else {
+        return Vec::new();
+    };
     let mut problems = Vec::new();
     for (index, planned) in scenario.faults.iter().enumerate() {
         let fault = planned.fault.inner();
@@ -102,8 +140,11 @@ fn lock_service_targets(scenario: &Scenario) -> Vec<Problem> {
         else {
             continue;
         };
-        // The lowest-numbered nodes are selected, and the primary may be skipped on the way.
-        if lock.index() <= usize::from(*count) && !matches!(fault, FaultSpec::Correlated { .. }) {
+        // The `count` lowest-numbered nodes other than the primary are selected. If the primary is
+        // skipped, they reach up to the index `count`.
+        let can_select_lock = lock.index() <= usize::from(*count);
+        // A correlated fault ignores such a target, which `ignored_targets` reports.
+        if can_select_lock && !matches!(fault, FaultSpec::Correlated { .. }) {
             let message = format!(
                 "the fault `{}` counts the lock service {lock} as a follower, and can select it",
                 planned.id
@@ -117,43 +158,54 @@ fn lock_service_targets(scenario: &Scenario) -> Vec<Problem> {
 
 /// If an enabled mechanism has no effect in this scenario, returns the reason and what to write
 /// instead.
-fn why_unused(scenario: &Scenario, mechanism: Mechanism) -> Option<(String, String)> {
-    let unsupported = |reason: String| (reason, format!("a list without `{mechanism:?}`"));
-    let needs_probe = |probe: Probe| {
-        scenario.monitors.iter().all(|monitor| monitor.probe != probe).then(|| {
-            let reason = format!("no monitor uses the `{probe:?}` probe");
-            (reason, format!("`monitors: [(probe: {probe:?})]` in the scenario"))
-        })
-    };
-    let needs = |field: &str, example: &str| {
-        (format!("the scenario has no `{field}`"), format!("`{field}: {example}` in the scenario"))
-    };
-    if let Some(found) = service_graph::mechanism_warning(scenario, mechanism) {
-        return Some(found);
+fn why_unused(scenario: &Scenario, mechanism: Mechanism) -> Option<Advice> {
+    if let Some(advice) = service_graph::mechanism_warning(scenario, mechanism) {
+        return Some(advice);
     }
     match mechanism {
         Mechanism::LoadShedding | Mechanism::Bulkhead | Mechanism::Deadlines => {
-            scenario.service.is_none().then(|| needs("service", "(time: \"2ms\")"))
+            scenario.service.is_none().then(|| missing_field("service", "(time: \"2ms\")"))
         }
-        Mechanism::DeepCheck => needs_probe(Probe::Deep),
-        Mechanism::Synthetic => needs_probe(Probe::Synthetic),
-        Mechanism::Anomaly => needs_probe(Probe::Anomaly),
+        Mechanism::DeepCheck => missing_probe(scenario, Probe::Deep),
+        Mechanism::Synthetic => missing_probe(scenario, Probe::Synthetic),
+        Mechanism::Anomaly => missing_probe(scenario, Probe::Anomaly),
         Mechanism::Ejection => {
-            scenario.monitors.is_empty().then(|| needs("monitors", "[(probe: Ping)]"))
+            scenario.monitors.is_empty().then(|| missing_field("monitors", "[(probe: Ping)]"))
         }
+        Mechanism::Idempotency => unused_idempotency(&scenario.protocol),
         Mechanism::Retry | Mechanism::RetryBudget | Mechanism::CircuitBreaker => None,
-        Mechanism::Idempotency => match deduplication(&scenario.protocol) {
-            Deduplication::Setting(true) | Deduplication::Always => None,
-            Deduplication::Setting(false) => Some((
-                "the protocol has `idempotency: false`".to_owned(),
-                "`idempotency: true` in the protocol".to_owned(),
-            )),
-            Deduplication::Unsupported => {
-                let name = scenario.protocol.entry().name;
-                Some(unsupported(format!("`{name}` does not use idempotency keys")))
-            }
-        },
         Mechanism::Checksum | Mechanism::Scrub | Mechanism::DiskWatchdog => None,
+    }
+}
+
+fn missing_field(field: &str, example: &str) -> Advice {
+    Advice {
+        reason: format!("the scenario has no `{field}`"),
+        expected: format!("`{field}: {example}` in the scenario"),
+    }
+}
+
+fn missing_probe(scenario: &Scenario, probe: Probe) -> Option<Advice> {
+    if scenario.monitors.iter().any(|monitor| monitor.probe == probe) {
+        return None;
+    }
+    Some(Advice {
+        reason: format!("no monitor uses the `{probe:?}` probe"),
+        expected: format!("`monitors: [(probe: {probe:?})]` in the scenario"),
+    })
+}
+
+fn unused_idempotency(protocol: &ProtocolSpec) -> Option<Advice> {
+    match deduplication(protocol) {
+        Deduplication::Setting(true) | Deduplication::Always => None,
+        Deduplication::Setting(false) => Some(Advice::new(
+            "the protocol has `idempotency: false`",
+            "`idempotency: true` in the protocol",
+        )),
+        Deduplication::Unsupported => {
+            let reason = format!("`{}` does not use idempotency keys", protocol.entry().name);
+            Some(Advice::new(&reason, "a list without `Idempotency`"))
+        }
     }
 }
 
@@ -165,9 +217,11 @@ fn omitted_idempotency(scenario: &Scenario, text: &str) -> Option<Problem> {
         return None;
     }
     let setting = [Field("protocol"), Field("idempotency")];
+    // If the file omits the setting, `locate` falls back to the enclosing value.
+    let is_explicit = || locate(text, &setting) != locate(text, &[Field("protocol")]);
     let expected = "`Idempotency` in `mechanisms`";
     match deduplication(&scenario.protocol) {
-        Deduplication::Setting(true) if locate(text, &setting) != locate(text, &setting[..1]) => {
+        Deduplication::Setting(true) if is_explicit() => {
             let message = "`idempotency: true` has no effect, because `mechanisms` omits \
                            `Idempotency`";
             Some(Problem::at(&setting, message, expected))

@@ -1,5 +1,13 @@
 //! Warnings about the faults, mechanisms and settings that have no effect in a service graph.
+//!
+//! The graph's `parts` are its services and its *traffic sources*: groups of external users, for
+//! which `is_outside` is true. A part's `needs` are its dependencies.
+//!
+//! A service can publish a `release`, which others download if they have `updates`. One with
+//! `repairs` models a team of operators. One with `guards` rejects an admin `command` that would
+//! stop a service that it guards.
 
+use super::Advice;
 use crate::faults::{Change, FaultSpec, Target};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
@@ -7,183 +15,68 @@ use crate::lab::scenario::{Mechanism, Scenario, resolve_service_graph};
 use crate::protocols::mesh::{
     Action, ActionSpec, NeedSpec, PartSpec, ResolvedService, ServiceGraph,
 };
-use crate::sim::Span;
-
-/// The two texts of a warning: why a fault or setting has no effect, and what to write instead.
-type Advice = (&'static str, &'static str);
+use crate::sim::{Address, Span};
 
 pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
-    let Some(layout) = scenario.service_graph() else { return Vec::new() };
+    let Some(graph) = scenario.service_graph() else { return Vec::new() };
     let mut problems = Vec::new();
     for (index, planned) in scenario.faults.iter().enumerate() {
         let fault = resolve_service_graph::resolve_targets(scenario, &planned.fault);
-        if let Some((reason, expected)) = fault_warning(&layout, fault.inner()) {
-            let message = format!("the fault `{}` has no effect, because {reason}", planned.id);
+        if let Some(advice) = fault_warning(&graph, fault.inner()) {
             let path = [Field("faults"), Item(index), Field("fault")];
-            problems.push(Problem::at(&path, message, expected));
+            problems.push(advice.into_problem(&format!("the fault `{}`", planned.id), &path));
         }
     }
-    for (index, part) in layout.parts.iter().enumerate() {
-        let service = [Field("protocol"), Item(0), Entry(index)];
-        let mut add = |inside: &[_], (field, (reason, expected)): (&'static str, Advice)| {
-            let message = format!("`{field}` has no effect, because {reason}");
-            let path = [&service, inside, &[Field(field)]].concat();
-            problems.push(Problem::at(&path, message, expected));
-        };
-        source_warnings(part).for_each(|found| add(&[], found));
-        let publisher = layout
-            .parts
-            .iter()
-            .find(|it| part.spec.updates.as_ref().is_some_and(|updates| updates.from == it.name));
-        if publisher.is_some_and(|it| it.spec.release.is_none()) {
-            add(&[], ("updates", ("its source publishes nothing", "a `release` on the source")));
-        }
-        for (number, action) in part.spec.repairs.iter().flat_map(|it| &it.actions).enumerate() {
-            if let Some(advice) = action_warning(&layout, action) {
-                add(&[Field("repairs"), Field("actions"), Item(number)], ("does", advice));
-            }
-        }
-        for (need, callee) in part.needs.iter().enumerate() {
-            let found = dependency_warnings(part, part.need(need), &layout.parts[*callee]);
-            found.for_each(|found| add(&[Field("needs"), Entry(need)], found));
-        }
-        if is_unused(&layout, part) {
-            let message = format!("`{}` has no effect, because nothing calls it", part.name);
-            problems.push(Problem::at(&service, message, "its name in a `depends_on`"));
+    for (index, part) in graph.parts.iter().enumerate() {
+        for problem in part_warnings(&graph, part) {
+            problems.push(problem.under(&[Field("protocol"), Item(0), Entry(index)]));
         }
     }
     problems
 }
 
-fn has_replica(layout: &ServiceGraph, name: &str) -> bool {
-    layout.parts.iter().filter_map(|it| it.spec.replica_of.as_ref()).any(|it| it.primary == name)
-}
-
-fn action_warning(layout: &ServiceGraph, action: &ActionSpec) -> Option<Advice> {
-    let target = layout.parts.iter().find(|it| it.name == action.on)?;
-    match action.does {
-        Action::Promote if !has_replica(layout, &action.on) => {
-            Some(("only a former primary can be promoted", "the `primary` of a `replica_of`"))
-        }
-        Action::Withdraw if target.spec.release.is_none() => {
-            Some(("this service publishes nothing", "a service with a `release`"))
-        }
-        _ => None,
+/// Lists the warnings about one service or traffic source, with paths relative to it.
+fn part_warnings(graph: &ServiceGraph, part: &ResolvedService) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    if part.is_outside() {
+        problems.extend(traffic_source_warnings(&part.spec));
     }
-}
-
-/// Returns whether a service gets no calls and does nothing by itself.
-fn is_unused(layout: &ServiceGraph, part: &ResolvedService) -> bool {
-    let PartSpec { calls, repairs, command, lease, replica_of, release, updates, .. } = &part.spec;
-    let roles = [
-        calls.is_some(),
-        repairs.is_some(),
-        command.is_some(),
-        lease.is_some(),
-        replica_of.is_some(),
-        release.is_some(),
-        updates.is_some(),
-    ];
-    part.callers.is_empty() && !roles.contains(&true) && !has_replica(layout, &part.name)
-}
-
-/// Returns why a listed mechanism has no effect in a service graph, and what to write instead.
-pub(super) fn mechanism_warning(
-    scenario: &Scenario,
-    mechanism: Mechanism,
-) -> Option<(String, String)> {
-    let has_queue = scenario.service_graph()?.parts.iter().any(is_queue);
-    let per_dependency = "a `Mesh` configures it for each dependency";
-    let (reason, expected) = match mechanism {
-        Mechanism::Retry => (per_dependency, "`attempts: 3` in `depends_on`"),
-        Mechanism::RetryBudget => (per_dependency, "`retry_budget: 0.1` in `depends_on`"),
-        Mechanism::CircuitBreaker => (per_dependency, "`circuit_breaker: ()` in `depends_on`"),
-        Mechanism::DeepCheck | Mechanism::Ejection if scenario.monitors.is_empty() => (
-            "a `Mesh` configures a health check for each service",
-            "`health_check: (sends_request: true)` in the service",
-        ),
-        Mechanism::Checksum | Mechanism::Scrub => NO_DATA,
-        Mechanism::DiskWatchdog if !has_queue => NO_DISK,
-        // If the scenario sets its `service` field, do not warn about the mechanisms below. That
-        // field gives each instance a queue, so deadlines, bulkheads and load shedding do have an
-        // effect.
-        _ if scenario.service.is_some() => return None,
-        Mechanism::Deadlines => (per_dependency, "`deadline: \"3s\"` in `depends_on`"),
-        Mechanism::Bulkhead => (per_dependency, "a small `pool` in `depends_on`"),
-        Mechanism::LoadShedding => ("a `Mesh` configures it for each service", "a short `queue`"),
-        _ => return None,
-    };
-    Some((reason.to_owned(), expected.to_owned()))
-}
-
-const NO_DISK: Advice =
-    ("only a message queue writes to a disk", "`Slow` or `Pause` for a service with a slow disk");
-const NO_DATA: Advice = (
-    "requests and responses between services carry no data",
-    "`Errors` for failed requests, or `Lie(kind: Value)` for stale responses",
-);
-
-fn is_queue(part: &ResolvedService) -> bool {
-    part.spec.message_queue.is_some()
-}
-
-pub(super) fn fault_warning(layout: &ServiceGraph, fault: &FaultSpec) -> Option<Advice> {
-    let is_target = |part: &&ResolvedService| match fault.target() {
-        Some(Target::Node(node)) => part.copies().any(|it| it == *node),
-        Some(Target::Nodes(nodes)) => part.copies().any(|it| nodes.contains(&it)),
-        _ => !part.is_outside(),
-    };
-    let targets: Vec<&ResolvedService> = layout.parts.iter().filter(is_target).collect();
-    let has_caller =
-        |is_node| targets.iter().flat_map(|it| &it.callers).any(|it| it.is_node() == is_node);
-    let mut dependencies = layout.parts.iter().flat_map(|part| part.spec.needs.iter());
-    match fault {
-        FaultSpec::ForgetfulDisk { .. }
-        | FaultSpec::SlowDisk { .. }
-        | FaultSpec::FrozenDisk { .. }
-        | FaultSpec::FullDisk { .. }
-        | FaultSpec::EarlyAnswer { .. }
-        | FaultSpec::Config { change: Change::NoSync, .. } => {
-            (!targets.iter().any(|it| is_queue(it))).then_some(NO_DISK)
-        }
-        FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } | FaultSpec::GrayContent { .. } => {
-            Some(NO_DATA)
-        }
-        FaultSpec::ClockStep { .. } => dependencies
-            .all(|(_, need)| need.deadline.is_none())
-            .then_some(("only deadlines read the clock", "a `deadline`, or `ClockDrift`")),
-        FaultSpec::GrayLink { .. } if !has_caller(false) => {
-            Some(("no traffic source calls this service", "`Gray` or `ChannelOmission`"))
-        }
-        FaultSpec::Lie { .. } if !has_caller(true) => {
-            Some(("it alters only responses to other services", "`Errors`"))
-        }
-        FaultSpec::Replay { .. } if targets.iter().all(|it| it.needs.is_empty()) => {
-            Some(("callers ignore a response that they already have", "a service that makes calls"))
-        }
-        FaultSpec::SoftwareBug { .. }
-            if targets.iter().all(|it| it.spec.guards.is_empty() && it.spec.updates.is_none()) =>
-        {
-            Some((
-                "this service has no `guards` or `updates`",
-                "`Errors` for a bug that fails requests",
-            ))
-        }
-        FaultSpec::Partition { .. } | FaultSpec::Withhold { .. }
-            if !has_caller(true)
-                && layout.parts.iter().all(|it| it.is_outside() || it.needs.is_empty()) =>
-        {
-            Some(("no service calls another", "`ChannelOmission` from a traffic source"))
-        }
-        _ => None,
+    if let Some(updates) = &part.spec.updates
+        && let Some(publisher) = find_service(graph, &updates.from)
+        && publisher.spec.release.is_none()
+    {
+        let reason = "its source publishes nothing";
+        problems.push(field_warning("updates", reason, "a `release` on the source"));
     }
+    if let Some(repairs) = &part.spec.repairs {
+        for (index, action) in repairs.actions.iter().enumerate() {
+            if let Some(problem) = action_warning(graph, action) {
+                problems.push(problem.under(&[Field("repairs"), Field("actions"), Item(index)]));
+            }
+        }
+    }
+    for (index, &callee) in part.needs.iter().enumerate() {
+        for problem in dependency_warnings(part, part.need(index), &graph.parts[callee]) {
+            problems.push(problem.under(&[Field("needs"), Entry(index)]));
+        }
+    }
+    if is_unused(graph, part) {
+        let advice = Advice::new("nothing calls it", "its name in a `depends_on`");
+        problems.push(advice.into_problem(&format!("`{}`", part.name), &[]));
+    }
+    problems
 }
 
-/// Lists the settings of a traffic source (a group of clients) that have no effect on it, such as
-/// `workers`, which applies only to services.
-fn source_warnings(part: &ResolvedService) -> impl Iterator<Item = (&'static str, Advice)> {
-    let (spec, default) = (&part.spec, PartSpec::default());
-    let changed = [
+/// Creates the warning that a field has no effect. Its path consists of only the field.
+fn field_warning(field: &'static str, reason: &str, expected: &str) -> Problem {
+    Advice::new(reason, expected).into_problem(&format!("`{field}`"), &[Field(field)])
+}
+
+/// Warns of the settings of a traffic source that apply only to services, such as `workers`.
+fn traffic_source_warnings(spec: &PartSpec) -> Vec<Problem> {
+    let default = PartSpec::default();
+    // Each entry is a field's name in a file, and whether the file has changed that field.
+    let service_fields = [
         ("replicas", spec.copies != default.copies),
         ("workers", spec.workers != default.workers),
         ("queue", spec.queue != default.queue),
@@ -196,41 +89,206 @@ fn source_warnings(part: &ResolvedService) -> impl Iterator<Item = (&'static str
         ("guards", !spec.guards.is_empty()),
         ("repairs", spec.repairs.is_some()),
     ];
-    let advice = ("an entry with a `rate` only sends requests", "this setting on a service");
-    let is_source = part.is_outside();
-    changed.into_iter().filter(move |it| it.1 && is_source).map(move |it| (it.0, advice))
+    let reason = "an entry with a `rate` only sends requests";
+    service_fields
+        .into_iter()
+        .filter(|(_, is_set)| *is_set)
+        .map(|(field, _)| field_warning(field, reason, "this setting on a service"))
+        .collect()
+}
+
+/// Warns of a repair action that cannot apply to its target.
+fn action_warning(graph: &ServiceGraph, action: &ActionSpec) -> Option<Problem> {
+    let target = find_service(graph, &action.on)?;
+    match action.does {
+        Action::Promote if !has_replica(graph, &action.on) => {
+            let reason = "only a former primary can be promoted";
+            Some(field_warning("does", reason, "the `primary` of a `replica_of`"))
+        }
+        Action::Withdraw if target.spec.release.is_none() => {
+            let reason = "this service publishes nothing";
+            Some(field_warning("does", reason, "a service with a `release`"))
+        }
+        _ => None,
+    }
 }
 
 fn dependency_warnings(
     caller: &ResolvedService,
-    need: &NeedSpec,
+    dependency: &NeedSpec,
     callee: &ResolvedService,
-) -> impl Iterator<Item = (&'static str, Advice)> {
+) -> Vec<Problem> {
     let default = NeedSpec::default();
-    let no_retries = ("there is only one attempt", "`attempts: 2` or more");
-    let found = [
-        ("retry_on", need.retry_on.is_some() && need.tries == 1, no_retries),
-        ("max_retry_delay", need.max_retry_delay.is_some() && need.tries == 1, no_retries),
-        (
-            "pool",
-            caller.is_outside() && need.pool != default.pool,
-            ("each user has a connection of their own", "a `pool` between two services"),
+    let mut problems = Vec::new();
+    if dependency.tries == 1 {
+        let reason = "there is only one attempt";
+        let expected = "`attempts: 2` or more";
+        if dependency.retry_on.is_some() {
+            problems.push(field_warning("retry_on", reason, expected));
+        }
+        if dependency.max_retry_delay.is_some() {
+            problems.push(field_warning("max_retry_delay", reason, expected));
+        }
+    }
+    if caller.is_outside() && dependency.pool != default.pool {
+        let reason = "each user has a connection of their own";
+        problems.push(field_warning("pool", reason, "a `pool` between two services"));
+    }
+    if dependency.idle_timeout.is_some() && callee.spec.max_connections.is_none() {
+        let reason = "the dependency accepts any number of connections";
+        problems.push(field_warning("idle_timeout", reason, "`max_connections` on it"));
+    }
+    if is_queue(caller) && dependency.timeout != default.timeout {
+        let reason = "a message queue waits for its visibility timeout";
+        problems.push(field_warning("timeout", reason, "`visibility_timeout`"));
+    }
+    if dependency.hedge.is_some_and(|delay| delay >= dependency.timeout) {
+        let reason = "the attempt has timed out by then";
+        problems.push(field_warning("hedge", reason, "a delay shorter than `timeout`"));
+    }
+    problems
+}
+
+/// Returns whether a service gets no calls and does nothing by itself.
+fn is_unused(graph: &ServiceGraph, part: &ResolvedService) -> bool {
+    let PartSpec { calls, repairs, command, lease, replica_of, release, updates, .. } = &part.spec;
+    let acts_by_itself = calls.is_some()
+        || repairs.is_some()
+        || command.is_some()
+        || lease.is_some()
+        || replica_of.is_some()
+        || release.is_some()
+        || updates.is_some();
+    part.callers.is_empty() && !acts_by_itself && !has_replica(graph, &part.name)
+}
+
+/// Returns why a listed mechanism has no effect in a service graph, and what to write instead.
+pub(super) fn mechanism_warning(scenario: &Scenario, mechanism: Mechanism) -> Option<Advice> {
+    let has_queue = scenario.service_graph()?.parts.iter().any(is_queue);
+    let per_dependency =
+        |expected| Advice::new("a `Mesh` configures it for each dependency", expected);
+    Some(match mechanism {
+        Mechanism::Retry => per_dependency("`attempts: 3` in `depends_on`"),
+        Mechanism::RetryBudget => per_dependency("`retry_budget: 0.1` in `depends_on`"),
+        Mechanism::CircuitBreaker => per_dependency("`circuit_breaker: ()` in `depends_on`"),
+        Mechanism::DeepCheck | Mechanism::Ejection if scenario.monitors.is_empty() => Advice::new(
+            "a `Mesh` configures a health check for each service",
+            "`health_check: (sends_request: true)` in the service",
         ),
-        (
-            "idle_timeout",
-            need.idle_timeout.is_some() && callee.spec.max_connections.is_none(),
-            ("the dependency accepts any number of connections", "`max_connections` on it"),
-        ),
-        (
-            "timeout",
-            is_queue(caller) && need.timeout != default.timeout,
-            ("a message queue waits for its visibility timeout", "`visibility_timeout`"),
-        ),
-        (
-            "hedge",
-            need.hedge.is_some_and(|delay| delay >= need.timeout),
-            ("the attempt has timed out by then", "a delay shorter than `timeout`"),
-        ),
-    ];
-    found.into_iter().filter(|it| it.1).map(|it| (it.0, it.2))
+        Mechanism::Checksum | Mechanism::Scrub => no_data(),
+        Mechanism::DiskWatchdog if !has_queue => no_disk(),
+        // If the scenario sets its `service` field, do not warn about the mechanisms below. That
+        // field gives each instance a queue, so deadlines, bulkheads and load shedding do have an
+        // effect.
+        _ if scenario.service.is_some() => return None,
+        Mechanism::Deadlines => per_dependency("`deadline: \"3s\"` in `depends_on`"),
+        Mechanism::Bulkhead => per_dependency("a small `pool` in `depends_on`"),
+        Mechanism::LoadShedding => {
+            Advice::new("a `Mesh` configures it for each service", "a short `queue`")
+        }
+        _ => return None,
+    })
+}
+
+/// Returns why a fault has no effect on the services that it targets, and what to write instead.
+pub(super) fn fault_warning(graph: &ServiceGraph, fault: &FaultSpec) -> Option<Advice> {
+    let targets: Vec<&ResolvedService> =
+        graph.parts.iter().filter(|part| is_target(part, fault)).collect();
+    let callers = || targets.iter().flat_map(|target| &target.callers);
+    // Service instances are nodes, whereas traffic sources are clients.
+    let is_called_by_service = callers().any(|caller| caller.is_node());
+    let is_called_by_users = callers().any(|caller| !caller.is_node());
+
+    Some(match fault {
+        FaultSpec::ForgetfulDisk { .. }
+        | FaultSpec::SlowDisk { .. }
+        | FaultSpec::FrozenDisk { .. }
+        | FaultSpec::FullDisk { .. }
+        | FaultSpec::EarlyAnswer { .. }
+        | FaultSpec::Config { change: Change::NoSync, .. }
+            if !targets.iter().any(|target| is_queue(target)) =>
+        {
+            no_disk()
+        }
+        FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } | FaultSpec::GrayContent { .. } => {
+            no_data()
+        }
+        FaultSpec::ClockStep { .. } if !has_deadlines(graph) => {
+            Advice::new("only deadlines read the clock", "a `deadline`, or `ClockDrift`")
+        }
+        // This fault drops only messages between clients and the target.
+        FaultSpec::GrayLink { .. } if !is_called_by_users => {
+            Advice::new("no traffic source calls this service", "`Gray` or `ChannelOmission`")
+        }
+        FaultSpec::Lie { .. } if !is_called_by_service => {
+            Advice::new("it alters only responses to other services", "`Errors`")
+        }
+        // This fault resends old messages. A service without dependencies sends only responses.
+        FaultSpec::Replay { .. } if targets.iter().all(|target| target.needs.is_empty()) => {
+            let reason = "callers ignore a response that they already have";
+            Advice::new(reason, "a service that makes calls")
+        }
+        FaultSpec::SoftwareBug { .. }
+            if !targets.iter().any(|target| has_guards_or_updates(target)) =>
+        {
+            let reason = "this service has no `guards` or `updates`";
+            Advice::new(reason, "`Errors` for a bug that fails requests")
+        }
+        FaultSpec::Partition { .. } | FaultSpec::Withhold { .. }
+            if !is_called_by_service && !has_calls_between_services(graph) =>
+        {
+            Advice::new("no service calls another", "`ChannelOmission` from a traffic source")
+        }
+        _ => return None,
+    })
+}
+
+fn no_disk() -> Advice {
+    Advice::new(
+        "only a message queue writes to a disk",
+        "`Slow` or `Pause` for a service with a slow disk",
+    )
+}
+
+fn no_data() -> Advice {
+    Advice::new(
+        "requests and responses between services carry no data",
+        "`Errors` for failed requests, or `Lie(kind: Value)` for stale responses",
+    )
+}
+
+/// Returns whether a fault can affect `part`. One that names no nodes can affect every service.
+fn is_target(part: &ResolvedService, fault: &FaultSpec) -> bool {
+    let nodes: &[Address] = match fault.target() {
+        Some(Target::Node(node)) => std::slice::from_ref(node),
+        Some(Target::Nodes(nodes)) => nodes,
+        _ => return !part.is_outside(),
+    };
+    part.copies().any(|instance| nodes.contains(&instance))
+}
+
+fn find_service<'a>(graph: &'a ServiceGraph, name: &str) -> Option<&'a ResolvedService> {
+    graph.parts.iter().find(|part| part.name == name)
+}
+
+fn is_queue(part: &ResolvedService) -> bool {
+    part.spec.message_queue.is_some()
+}
+
+fn has_guards_or_updates(part: &ResolvedService) -> bool {
+    !part.spec.guards.is_empty() || part.spec.updates.is_some()
+}
+
+fn has_replica(graph: &ServiceGraph, name: &str) -> bool {
+    let mut replicas = graph.parts.iter().filter_map(|part| part.spec.replica_of.as_ref());
+    replicas.any(|replica| replica.primary == name)
+}
+
+fn has_deadlines(graph: &ServiceGraph) -> bool {
+    let mut dependencies = graph.parts.iter().flat_map(|part| part.spec.needs.iter());
+    dependencies.any(|(_, dependency)| dependency.deadline.is_some())
+}
+
+fn has_calls_between_services(graph: &ServiceGraph) -> bool {
+    graph.parts.iter().any(|part| !part.is_outside() && !part.needs.is_empty())
 }

@@ -1,5 +1,12 @@
-//! Plays a script to find a line that does nothing, or to take such lines out.
+//! Finds the *idle* lines of a script by running it, and can turn them into comments. A line is
+//! idle if it does nothing, such as `drop AppendEntries n1 -> n2` when no such message is sent.
+//!
+//! The command on a line is a `Sentence`. It is an action, or a *rule* that applies to the messages
+//! that follow from the action before it. `Settle` is the action that only ends such rules. A *cue*
+//! is a parsed line with its index and its fault's id. The `Director` runs the script, and can stop
+//! the clock while it does so.
 
+use super::ScheduledLine;
 use super::{Line, validate};
 use crate::lab::Driver;
 use crate::lab::parse::Problem;
@@ -7,63 +14,103 @@ use crate::lab::parse::source_map::Step::Item;
 use crate::lab::scenario::{Scenario, build_simulation};
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::Sentence;
-use crate::sim::script::directive::{self, Cue, NO_FAULT};
-use crate::sim::{FaultId, Instant, Span, TraceLevel, TraceSink};
+use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
+use crate::sim::{FaultId, Instant, TraceLevel, TraceSink};
 
 /// The search gives up after this many events. No command accepts a longer run.
 const EVENTS_MAX: u64 = 20_000_000;
 
-/// Returns the index and the problem of the first line that does nothing. The run is simulated only
-/// as far as the script goes.
-pub(crate) fn find(scenario: &Scenario, seed: u64) -> Option<(usize, Problem)> {
-    let last = Instant(scenario.script().map(|line| line.at).max()?.0);
+/// A line of a script that does nothing.
+pub(crate) struct IdleScriptLine {
+    /// Position in the script, from 0.
+    pub index: usize,
+    pub problem: Problem,
+}
+
+/// Returns the first line that does nothing. The run is simulated only as far as the script goes.
+pub(crate) fn find(scenario: &Scenario, seed: u64) -> Option<IdleScriptLine> {
+    let last_line_time = Instant(scenario.script().map(|line| line.at).max()?.0);
     let mut sink = TraceSink::new(TraceLevel::Nothing);
     let world = build_simulation::world(scenario, seed, &mut sink);
     let mut driver = Driver::new(world, build_simulation::journal(scenario));
-    let is_over = |driver: &Driver| {
-        driver.position().at > last
-            && Director::of(driver.world()).is_none_or(|it| it.clock == Clock::Running)
-    };
-    while !is_over(&driver) && driver.step(Instant(scenario.until.0), &mut sink) {
-        (driver.position().moves < EVENTS_MAX).then_some(())?;
+    while !is_script_over(&driver, last_line_time) {
+        if !driver.step(Instant(scenario.until.0), &mut sink) {
+            break;
+        }
+        if driver.position().moves >= EVENTS_MAX {
+            return None;
+        }
     }
+
     let problem = validate::idle_line(scenario, driver.world())?;
-    let Some(&Item(index)) = problem.path.get(1) else { return None };
-    Some((index, problem))
+    // The problem's path is `script[index]`.
+    let [_script, Item(index), ..] = problem.path[..] else { return None };
+    Some(IdleScriptLine { index, problem })
 }
 
-/// Turns the lines that do nothing into comments, such as a rule whose message never came.
+/// Returns whether the last line's time has passed, and the script no longer controls the clock.
+fn is_script_over(driver: &Driver, last_line_time: Instant) -> bool {
+    driver.position().at > last_line_time
+        && Director::of(driver.world()).is_none_or(|director| director.clock == Clock::Running)
+}
+
+/// Turns the idle lines into comments.
 pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
-    while let Some((index, _)) = find(scenario, seed) {
-        let Some((at, idle, _)) = scenario.cues().find(|it| it.1.line == index) else { return };
-        // The run ends before this line, which no comment can change.
+    while let Some(found) = find(scenario, seed) {
+        let scheduled = scenario.cues().find(|scheduled| scheduled.cue.line == found.index);
+        let Some(ScheduledLine { at, cue: idle, .. }) = scheduled else {
+            return;
+        };
+        // Give up if the run ends before this line, which no comment can change. A `Settle` is idle
+        // only for that reason, and would be replaced by another `Settle`.
         if at.0 > scenario.until.0 || idle.sentence == Sentence::Settle {
             return;
         }
-        let lines = scenario.switches.iter_mut().filter(|it| Line::of(it).is_some());
-        for (place, planned) in lines.enumerate() {
-            let text = Line::of(planned).and_then(|line| without(&idle, place, line));
-            text.into_iter().for_each(|text| planned.switch = directive::wrap(text));
+
+        // The lines are stored among the switches, so count only the entries that are lines.
+        let mut index = 0;
+        for planned in &mut scenario.switches {
+            let Some(line) = Line::of(planned) else { continue };
+            if let Some(text) = rewritten_line(line, index, &idle) {
+                planned.switch = directive::encode(text);
+            }
+            index += 1;
         }
     }
 }
 
-/// Returns the text that a line must have once `idle` is a comment, if that is another.
-fn without(idle: &Cue, index: usize, line: Line<'_>) -> Option<String> {
+/// Returns the new text of the line at `index`, if commenting out `idle` changes it. That affects
+/// `idle` itself, a line that heals its fault, and any line that heals a later fault.
+fn rewritten_line(line: Line<'_>, index: usize, idle: &ScriptLine) -> Option<String> {
     let sentence = Sentence::parse(line.text)?;
-    if index == idle.line || sentence == Sentence::Heal(idle.fault) {
-        // What is left does the same to the clock as the line, so that later lines keep their times.
-        let rest = match (line.at > Span::ZERO, &sentence) {
-            (true, Sentence::Heal(_)) => String::new(),
-            (true, _) => format!("{} ", Sentence::Stop),
-            (false, rule) if rule.is_rule() => String::new(),
-            (false, _) => format!("{} ", Sentence::Settle),
-        };
-        return Some(format!("{rest}// This did nothing: {sentence}"));
+    let heals_idle_fault = sentence == Sentence::Heal(idle.fault);
+    if index == idle.line || heals_idle_fault {
+        let comment = format!("// This did nothing: {sentence}");
+        return Some(match placeholder(line, &sentence) {
+            Some(placeholder) => format!("{placeholder} {comment}"),
+            None => comment,
+        });
     }
-    // Faults are numbered by their lines.
-    let Sentence::Heal(id) = sentence else { return None };
-    let caption = if line.caption.is_empty() { "" } else { " // " };
-    (idle.fault != NO_FAULT && id > idle.fault)
-        .then(|| format!("{}{caption}{}", Sentence::Heal(FaultId(id.0 - 1)), line.caption))
+
+    // Faults are numbered in the order of their lines, so removing one renumbers the later ones.
+    let Sentence::Heal(healed) = sentence else { return None };
+    if idle.fault == NO_FAULT || healed <= idle.fault {
+        return None;
+    }
+    let heal = Sentence::Heal(FaultId(healed.0 - 1));
+    if line.caption.is_empty() {
+        return Some(heal.to_string());
+    }
+    Some(format!("{heal} // {}", line.caption))
+}
+
+/// Returns a sentence that has the same effect on the clock as `sentence` and no other, so that
+/// later lines keep their times. Returns `None` if `sentence` does not affect the clock.
+fn placeholder(line: Line<'_>, sentence: &Sentence) -> Option<Sentence> {
+    match sentence {
+        Sentence::Heal(_) if line.is_timed() => None,
+        _ if line.is_timed() => Some(Sentence::StopClock),
+        _ if sentence.is_rule() => None,
+        _ => Some(Sentence::Settle),
+    }
 }

@@ -1,7 +1,10 @@
-//! The name of each message, and the others by which a script may call it: that of its kind, and
-//! any that a screen has shown.
-
-use std::collections::BTreeSet;
+//! The names of messages, on screen and in scripts.
+//!
+//! A message's `Label` is its full name and an abbreviation. A script may call a message by either,
+//! by the name of its kind, or by a name that an earlier release showed.
+//!
+//! A `MessageSummary` holds the kind of a message and four numbers, whose meaning depends on the
+//! kind.
 
 use crate::lab::scenario::Scenario;
 use crate::protocols::common::former_labels::OTHER_NAMES;
@@ -9,10 +12,11 @@ use crate::protocols::message_facts::{Label, MessageFacts};
 use crate::sim::client::{CALL, DELETED, JUDGEMENT, PING, PONG, REPORT};
 use crate::sim::kernel::take_snapshot::describe_response;
 use crate::sim::script::{Naming, is_same_name};
-use crate::sim::{Address, CallId, MessageKind, MessageSummary, Op, Outcome};
+use crate::sim::{Address, CallId, MessageSummary, Op, Outcome};
 
 /// Returns the name of a message without any key, value or node, and its abbreviation.
 pub(crate) fn plain_label(summary: &MessageSummary) -> Label {
+    // `asks` gives the operation of a client's request, and `answers` the outcome of a response.
     match (summary.asks(), summary.answers()) {
         (Some(Op::Write { value: DELETED, .. }), _) => ("delete", "delete"),
         (Some(Op::Write { .. }), _) => ("write", "write"),
@@ -38,65 +42,100 @@ pub(crate) const fn response_label(outcome: Outcome) -> Label {
     }
 }
 
-/// Returns the full and the abbreviated name of a message between nodes.
+/// Returns the label of a message between nodes. `cause` is the message that it responds to.
 pub(crate) fn label(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Label {
-    match summary.kind {
-        kind if *kind == REPORT => ("latency report", "report"),
-        kind if *kind == JUDGEMENT && summary.values[1] == 1 => ("unhealthy", "unhealthy"),
-        kind if *kind == JUDGEMENT => ("healthy", "healthy"),
-        kind => MessageFacts::of(summary, cause).label.unwrap_or((kind.name, kind.name)),
+    let kind = summary.kind;
+    if *kind == REPORT {
+        return ("latency report", "report");
     }
+    if *kind == JUDGEMENT {
+        // A judgement is a monitor's verdict. Its fields are the node, and 1 if that is unhealthy.
+        let is_unhealthy = summary.values[1] == 1;
+        return if is_unhealthy { ("unhealthy", "unhealthy") } else { ("healthy", "healthy") };
+    }
+    MessageFacts::of(summary, cause).label.unwrap_or((kind.name, kind.name))
 }
 
-fn shown_names(message: &MessageSummary) -> impl Iterator<Item = &'static str> {
-    let (name, short) = plain_label(message);
-    let others = OTHER_NAMES.iter().filter(move |it| it.0 == name).flat_map(|it| it.1);
-    [name, short].into_iter().chain(others.copied())
-}
-
+/// Returns what the simulator needs in order to match the names in a script with messages.
 pub(crate) fn naming(scenario: &Scenario) -> Naming {
-    let is_shown_as = |message: &MessageSummary, written: &str| {
-        shown_names(message).any(|name| is_same_name(written, name))
-    };
     Naming { kinds: scenario.protocol.entry().messages, is_shown_as }
 }
 
-/// Lists a message of each name that the scenario's run can have.
-fn examples(scenario: &Scenario) -> Vec<MessageSummary> {
-    let is_monitored = !scenario.monitors.is_empty() || scenario.services().is_some();
-    let health = [&PING, &PONG, &REPORT, &JUDGEMENT].into_iter().filter(|_| is_monitored);
-    let kinds = scenario.protocol.entry().messages.iter().copied().chain(health);
-    // A name depends at most on whether the second and the third field are set.
-    let variants = |kind: &'static MessageKind| {
-        [[0, 1, 1, 0], [0, 0, 1, 0], [0; 4]].map(|values| MessageSummary::new(kind, values))
-    };
-    let requests = [[0, 1, 1, 1], [0, 1, 0, 0], [0, 1, 1, DELETED]];
-    let special =
-        [Outcome::IN_PART, Outcome::OLD, Outcome::CONNECTION_REFUSED, Outcome::CONNECTION_LIMIT];
-    let special = special.into_iter().filter(|_| scenario.services().is_some());
-    let outcomes =
-        [Outcome::Written, Outcome::Read(Some(1)), Outcome::Read(None), Outcome::Refused]
-            .into_iter()
-            .chain([
-                Outcome::Busy,
-                Outcome::Redirect(Some(Address::Node(1))),
-                Outcome::Redirect(None),
-            ]);
-    let call = CallId { client: Address::Client(1), serial: 1, attempt: 1 };
-    kinds
-        .flat_map(variants)
-        .chain(requests.map(|values| MessageSummary::new(&CALL, values)))
-        .chain(outcomes.chain(special).map(|outcome| describe_response(call, outcome)))
-        .collect()
+/// Returns whether this or an earlier release shows `message` under the name `written`.
+fn is_shown_as(message: &MessageSummary, written: &str) -> bool {
+    let (name, abbreviation) = plain_label(message);
+    let mut former_names = OTHER_NAMES
+        .iter()
+        .filter(|(current, _)| *current == name)
+        .flat_map(|(_, former_names)| *former_names);
+    is_same_name(written, name)
+        || is_same_name(written, abbreviation)
+        || former_names.any(|former| is_same_name(written, former))
 }
 
 /// Lists the names that the scenario's messages have on screen.
 pub(crate) fn current(scenario: &Scenario) -> Vec<&'static str> {
-    let mut seen = BTreeSet::new();
-    examples(scenario).iter().map(|it| plain_label(it).0).filter(|it| seen.insert(*it)).collect()
+    let mut names = Vec::new();
+    for message in examples(scenario) {
+        let (name, _) = plain_label(&message);
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
 }
 
 /// Returns whether a name can mean any of the scenario's messages.
 pub(crate) fn is_known(scenario: &Scenario, written: &str) -> bool {
-    examples(scenario).iter().any(|message| naming(scenario).means(written, message))
+    examples(scenario).iter().any(|message| naming(scenario).refers_to(written, message))
+}
+
+/// Lists at least one message for each name that can occur in a run of the scenario.
+fn examples(scenario: &Scenario) -> Vec<MessageSummary> {
+    let is_service_graph = scenario.services().is_some();
+    let mut kinds = scenario.protocol.entry().messages.to_vec();
+    if is_service_graph || !scenario.monitors.is_empty() {
+        kinds.extend([&PING, &PONG, &REPORT, &JUDGEMENT]);
+    }
+
+    let mut examples = Vec::new();
+    for kind in kinds {
+        // A name depends at most on whether the second and the third field are set.
+        for values in [[0, 1, 1, 0], [0, 0, 1, 0], [0; 4]] {
+            examples.push(MessageSummary::new(kind, values));
+        }
+    }
+    examples.extend(example_requests());
+    examples.extend(example_responses(is_service_graph));
+    examples
+}
+
+fn example_requests() -> [MessageSummary; 3] {
+    // The fields are the serial number, the key, whether the request is a write, and the value.
+    let write = [0, 1, 1, 1];
+    let read = [0, 1, 0, 0];
+    let delete = [0, 1, 1, DELETED];
+    [write, read, delete].map(|values| MessageSummary::new(&CALL, values))
+}
+
+fn example_responses(is_service_graph: bool) -> Vec<MessageSummary> {
+    let mut outcomes = vec![
+        Outcome::Written,
+        Outcome::Read(Some(1)),
+        Outcome::Read(None),
+        Outcome::Refused,
+        Outcome::Busy,
+        Outcome::Redirect(Some(Address::Node(1))),
+        Outcome::Redirect(None),
+    ];
+    if is_service_graph {
+        outcomes.extend([
+            Outcome::IN_PART,
+            Outcome::OLD,
+            Outcome::CONNECTION_REFUSED,
+            Outcome::CONNECTION_LIMIT,
+        ]);
+    }
+    let request = CallId { client: Address::Client(1), serial: 1, attempt: 1 };
+    outcomes.into_iter().map(|outcome| describe_response(request, outcome)).collect()
 }

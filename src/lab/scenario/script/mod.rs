@@ -1,4 +1,16 @@
-//! The `script` of a scenario, and the sentences that a user adds by hand.
+//! The `script` of a scenario: lines that control a run step by step.
+//!
+//! Each line holds a *sentence*, a command in the language of `sim::script`. It is either an
+//! *action*, such as `crash n1`, or a *rule*, such as `drop AppendEntries n1 -> n2`, which applies
+//! to the messages that follow from the action before it. In manual mode, the user adds sentences
+//! to a run in the same language. The kernel receives each sentence as a `ScriptLine`.
+//!
+//! `Scenario` has no field for the script, so its lines are stored among the `switches`, under a
+//! reserved prefix (see `sim::script::directive`).
+//!
+//! A line is *timed* if it starts with a time, as in `at 2s: crash n1`. Lines without a time run in
+//! order from the start. A *cue* is a `ScriptLine`. A *saved session* is a scenario file that
+//! records an interactive run, including the faults that the user injected.
 
 pub(crate) mod idle;
 pub(crate) mod message_names;
@@ -15,18 +27,17 @@ use crate::faults::FaultSpec;
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::protocols::{ProtocolSpec, raft};
-use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::lookalikes::is_blank;
-use crate::sim::script::directive::{self, Cue, NO_FAULT};
+use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
 use crate::sim::script::{Sentence, is_same_name};
-use crate::sim::{FaultId, Instant, Span, TimedInput};
+use crate::sim::{Address, FaultId, Instant, Span, TimedInput};
 
 /// The seed with which every script runs, so that its lines always have the same outcome.
 pub(crate) const SEED: u64 = 1;
 
 /// The start of the name under which a scenario saves a fault that the user injected.
-pub(crate) const BY_HAND: &str = "by-hand-";
+pub(crate) const USER_FAULT_PREFIX: &str = "by-hand-";
 
 /// The start of a saved session's first line, which gives its seed.
 pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
@@ -34,27 +45,39 @@ pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
 /// Reads the seed of a saved session, even if an editor has moved the comment or changed its spaces,
 /// quotes and dashes.
 pub(crate) fn saved_seed(text: &str) -> Option<u64> {
-    let comments = text.lines().map(|it| it.trim_start_matches(is_blank));
-    comments.filter(|it| it.starts_with("//")).find_map(|line| {
-        let (words, rest) = line.split_at(line.find(|c: char| c.is_ascii_digit())?);
-        let seed = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-        seed.parse().ok().filter(|_| same_name(words, SEED_COMMENT))
-    })
+    text.lines().map(|line| line.trim_start_matches(is_blank)).find_map(seed_in_comment)
+}
+
+fn seed_in_comment(line: &str) -> Option<u64> {
+    if !line.starts_with("//") {
+        return None;
+    }
+    let (words, from_number) = line.split_at(line.find(|c: char| c.is_ascii_digit())?);
+    if !same_name(words, SEED_COMMENT) {
+        return None;
+    }
+    from_number.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
 /// One line: `at 2s: crash n1 // Its caption.` The time and the caption are optional.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Line<'a> {
+    /// The time at which the line runs, or zero if it has none.
     pub at: Span,
     pub text: &'a str,
     pub caption: &'a str,
 }
 
 impl<'a> Line<'a> {
+    /// Returns the line that is stored in an entry of `switches`, or `None` for an ordinary switch.
     pub fn of(planned: &'a PlannedSwitch) -> Option<Line<'a>> {
-        let whole = directive::unwrap(&planned.switch)?;
+        let whole = directive::decode(&planned.switch)?;
         let (text, caption) = whole.split_once("//").unwrap_or((whole, ""));
         Some(Line { at: planned.at, text: text.trim(), caption: caption.trim() })
+    }
+
+    fn is_timed(&self) -> bool {
+        self.at > Span::ZERO
     }
 
     /// Names the line in a message, given its index in the script.
@@ -63,23 +86,40 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Stores a line of a file among the scenario's switches.
+/// Converts a line of a file's script to an entry of the scenario's `switches`.
 pub(crate) fn store(line: &str) -> PlannedSwitch {
-    let timed = line.trim_start().split_once(' ').filter(|it| it.0.eq_ignore_ascii_case("at"));
-    let timed = timed.and_then(|(_, rest)| rest.split_once(':'));
-    let timed = timed.and_then(|(at, text)| Some((Span::parse(at).ok()?, text.trim_start())));
-    let (at, text) = timed.unwrap_or((Span::ZERO, line));
-    PlannedSwitch { at, switch: directive::wrap(text), on: true }
+    let (at, text) = split_time(line).unwrap_or((Span::ZERO, line));
+    PlannedSwitch { at, switch: directive::encode(text), on: true }
+}
+
+/// Splits `at 2s: crash n1` into its time and the remaining text.
+fn split_time(line: &str) -> Option<(Span, &str)> {
+    let (keyword, after_keyword) = line.trim_start().split_once(' ')?;
+    if !keyword.eq_ignore_ascii_case("at") {
+        return None;
+    }
+    let (time, text) = after_keyword.split_once(':')?;
+    Some((Span::parse(time).ok()?, text.trim_start()))
 }
 
 /// Reverses `store`.
 pub(crate) fn written(planned: &PlannedSwitch) -> Option<String> {
-    let text = directive::unwrap(&planned.switch)?;
+    let text = directive::decode(&planned.switch)?;
     Some(if planned.at == Span::ZERO {
         text.to_owned()
     } else {
         format!("at {}: {text}", planned.at)
     })
+}
+
+/// A line that holds a valid sentence.
+struct ParsedLine {
+    /// The index of the line in the script.
+    index: usize,
+    at: Span,
+    sentence: Sentence,
+    /// The fault that the sentence injects, if any.
+    fault: Option<FaultSpec>,
 }
 
 impl Scenario {
@@ -94,63 +134,96 @@ impl Scenario {
 
     /// Returns the fault that a sentence injects, if any.
     pub(crate) fn fault_of(&self, sentence: &Sentence, is_timed: bool) -> Option<FaultSpec> {
-        if let Sentence::Fire { who, timer } = sentence {
-            let is_meant = |name: &&str| {
-                timer
-                    .as_ref()
-                    .is_none_or(|it| is_same_name(it, name) || is_same_name(it, timer_title(name)))
-            };
-            let is_early = match &self.protocol {
-                ProtocolSpec::PrimaryBackup(spec) => spec.lock == *who,
-                // A line without a time waits for every message in flight, as the protocol assumes.
-                ProtocolSpec::ThreePhaseCommit(_) => is_timed && who.is_node(),
-                _ => who.is_node(),
-            };
-            (is_early && self.protocol.facts().trusted_timers.iter().any(is_meant)).then_some(())?;
+        if let Sentence::Fire { owner, timer } = sentence
+            && !self.is_timing_fault(*owner, timer.as_deref(), is_timed)
+        {
+            return None;
         }
-        FaultSpec::of_sentence(sentence)
+        FaultSpec::from_script_step(sentence)
     }
 
-    fn sentences(&self) -> impl Iterator<Item = (usize, Span, Sentence, Option<FaultSpec>)> {
-        self.script().enumerate().filter_map(|(line, Line { at, text, .. })| {
-            let sentence = Sentence::parse(text)?;
-            let spec = self.fault_of(&sentence, at > Span::ZERO);
-            Some((line, at, sentence, spec))
+    /// Returns whether firing a timer early is a fault, because the protocol's safety depends on
+    /// the timer's length. `timer` is `None` if the sentence does not name one.
+    fn is_timing_fault(&self, owner: Address, timer: Option<&str>, is_timed: bool) -> bool {
+        let breaks_assumption = match &self.protocol {
+            // Only the lock service's timer counts, since it decides when a lease has expired.
+            ProtocolSpec::PrimaryBackup(spec) => spec.lock == owner,
+            // A line without a time waits for every message in flight, as the protocol assumes.
+            ProtocolSpec::ThreePhaseCommit(_) => is_timed && owner.is_node(),
+            _ => owner.is_node(),
+        };
+        let trusted_timers = self.protocol.facts().trusted_timers;
+        let fires_trusted_timer = match timer {
+            Some(written) => trusted_timers.iter().any(|name| {
+                is_same_name(written, name) || is_same_name(written, timer_title(name))
+            }),
+            None => !trusted_timers.is_empty(),
+        };
+        breaks_assumption && fires_trusted_timer
+    }
+
+    fn parsed_lines(&self) -> impl Iterator<Item = ParsedLine> {
+        self.script().enumerate().filter_map(|(index, line)| {
+            let sentence = Sentence::parse(line.text)?;
+            let fault = self.fault_of(&sentence, line.is_timed());
+            Some(ParsedLine { index, at: line.at, sentence, fault })
         })
     }
 
-    /// Numbers the scheduled faults, and then those of the script. In a saved session, the user's faults
-    /// keep the order in which they were injected, because a fault's number seeds its randomness.
+    /// Returns the id of each scheduled fault, followed by those of the script's faults.
+    ///
+    /// Faults are numbered in that order, except in a saved session with a script. There, the
+    /// user's faults are numbered in the order of injection, because an id seeds the randomness.
     pub(crate) fn fault_ids(&self) -> Vec<FaultId> {
         let has_script = self.script().next().is_some();
-        let scheduled = self
-            .faults
-            .iter()
-            .map(|it| if has_script && it.id.starts_with(BY_HAND) { it.at } else { Span::ZERO });
-        let scripted = self.sentences().filter_map(|(_, at, _, spec)| spec.and(Some(at)));
-        let mut order: Vec<_> = scheduled.chain(scripted).enumerate().collect();
-        order.order_by_key(|(_, at)| *at);
-        let mut ids = vec![NO_FAULT; order.len()];
-        order.iter().zip(1..).for_each(|((index, _), id)| ids[*index] = FaultId(id));
+        // Give the scenario's own faults the time zero, so that the stable sort keeps them first
+        // and in file order.
+        let mut sort_times = Vec::new();
+        for planned in &self.faults {
+            let is_from_user = has_script && planned.id.starts_with(USER_FAULT_PREFIX);
+            sort_times.push(if is_from_user { planned.at } else { Span::ZERO });
+        }
+        sort_times
+            .extend(self.parsed_lines().filter(|line| line.fault.is_some()).map(|line| line.at));
+
+        let mut by_time: Vec<_> = sort_times.into_iter().enumerate().collect();
+        by_time.sort_by_key(|(_, at)| *at);
+        let mut ids = vec![NO_FAULT; by_time.len()];
+        for ((index, _), id) in by_time.into_iter().zip(1..) {
+            ids[index] = FaultId(id);
+        }
         ids
     }
 
     /// Lists the script's sentences with their times and faults.
-    pub(crate) fn cues(&self) -> impl Iterator<Item = (Instant, Cue, Option<FaultSpec>)> {
-        let mut ids = self.fault_ids().into_iter().skip(self.faults.len());
-        self.sentences().map(move |(line, at, sentence, spec)| {
-            let fault = spec.as_ref().and_then(|_| ids.next()).unwrap_or(NO_FAULT);
-            (Instant(at.0), Cue { line, fault, sentence }, spec)
-        })
+    pub(crate) fn cues(&self) -> impl Iterator<Item = ScheduledLine> {
+        let mut script_ids = self.fault_ids().into_iter().skip(self.faults.len());
+        let mut cues = Vec::new();
+        for ParsedLine { index, at, sentence, fault } in self.parsed_lines() {
+            let id = if fault.is_some() { script_ids.next().unwrap_or(NO_FAULT) } else { NO_FAULT };
+            let cue = ScriptLine { line: index, fault: id, sentence };
+            cues.push(ScheduledLine { at: Instant(at.0), cue, fault });
+        }
+        cues.into_iter()
     }
 }
 
+/// A line of a script, with its time and the fault that it injects, if any.
+pub(crate) struct ScheduledLine {
+    pub at: Instant,
+    pub cue: ScriptLine,
+    pub fault: Option<FaultSpec>,
+}
+
+/// Converts the script to inputs for the simulator.
 pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
     let mut inputs = Vec::new();
-    for (at, cue, fault) in scenario.cues() {
-        // In a rerun without this action, its rules must not pass to the action before it.
+    for ScheduledLine { at, cue, fault } in scenario.cues() {
+        // A rerun may leave out this fault. The rules that follow it must then not apply to the
+        // previous action, so put a `Settle`, which only ends that action's rules, between the two.
         if at == Instant::ZERO && fault.is_some() && !cue.sentence.is_rule() {
-            let barrier = Cue { line: cue.line, fault: NO_FAULT, sentence: Sentence::Settle };
+            let barrier =
+                ScriptLine { line: cue.line, fault: NO_FAULT, sentence: Sentence::Settle };
             inputs.push(TimedInput { at, input: barrier.to_input(at) });
         }
         inputs.push(TimedInput { at, input: cue.to_input(at) });
@@ -158,10 +231,11 @@ pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
     inputs
 }
 
-/// Fills in the disks that the script gives, if these are the disks of Raft.
+/// Sets the initial term and log of each node that the script gives one. Does nothing unless
+/// `disks` are those of Raft nodes.
 pub(crate) fn fill_disks(scenario: &Scenario, disks: &mut dyn Any) {
     let Some(disks) = disks.downcast_mut::<Vec<Option<raft::Stable>>>() else { return };
-    for (_, cue, _) in scenario.cues() {
+    for ScheduledLine { cue, .. } in scenario.cues() {
         if let Sentence::Start { node, term, log } = cue.sentence {
             disks[node.index()] = Some(raft::Stable::with_terms(term, log));
         }

@@ -1,4 +1,5 @@
-//! The textbook moments: short scripts, each of which shows one point of a paper.
+//! The built-in *moments*: short scripted scenarios, each of which shows one point of a paper, such
+//! as Figure 8 of the Raft paper.
 //!
 //! A replay stores a moment in full, so a moment can change without keeping its former text.
 
@@ -46,13 +47,21 @@ pub(crate) fn of(protocol: &str) -> impl Iterator<Item = (&'static str, &'static
     })
 }
 
-/// Returns whether a scenario has the script of a moment, but not its settings.
+/// Returns whether a scenario is a moment whose settings were changed. A moment is recognised by
+/// its title and by the captions of its script's lines.
 pub(crate) fn is_altered(scenario: &Scenario) -> bool {
-    let has_title = |text: &str| builtin::heading(text).is_some_and(|it| it.0 == scenario.title);
-    let Some((name, text)) = MOMENTS.iter().find(|it| has_title(it.1)) else { return false };
-    read_scenario(name, text).is_ok_and(|moment| {
-        let is_same_script =
-            moment.script().map(|it| it.caption).eq(scenario.script().map(|it| it.caption));
-        is_same_script && Scenario { until: scenario.until, ..moment } != *scenario
-    })
+    let has_same_title =
+        |text: &str| builtin::heading(text).is_some_and(|(title, _)| title == scenario.title);
+    let Some((name, text)) = MOMENTS.iter().find(|(_, text)| has_same_title(text)) else {
+        return false;
+    };
+    let Ok(mut moment) = read_scenario(name, text) else { return false };
+
+    // The length of the run does not count as a setting.
+    moment.until = scenario.until;
+    captions(&moment).eq(captions(scenario)) && moment != *scenario
+}
+
+fn captions(scenario: &Scenario) -> impl Iterator<Item = &str> {
+    scenario.script().map(|line| line.caption)
 }

@@ -1,173 +1,196 @@
-//! Finds the sentences that a run cannot carry out, and those that did nothing.
+//! Validates the lines of a script, and describes those that did nothing in a run.
+//!
+//! A *sentence* is the command on a line. It is an *action*, such as `crash n1`, or a *rule*, such
+//! as `drop AppendEntries n1 -> n2`, which applies to the messages that follow from the action
+//! before it. The `Director` is the part of the kernel that runs a script.
+//!
+//! The checks of a single line return problems with an empty path, and `check_script` adds the
+//! line's index.
 
 use super::suggestion::not_a_sentence;
 use super::{Line, message_names};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
+use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::scenario::Scenario;
-use crate::lab::scenario::validate::{Checked, KEYS_MAX, RUN_MAX, check_number, require};
+use crate::lab::scenario::validate::{
+    Checked, KEYS_MAX, RUN_MAX, check_count, check_number, require, unknown_name,
+};
 use crate::protocols::ProtocolSpec;
-
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::kernel::director::{Director, Miss};
-use crate::sim::script::{Sentence, is_same_name};
+use crate::sim::script::{Pattern, Sentence, is_same_name};
 use crate::sim::{Address, Sim, Span};
 
 pub(crate) const LINES_MAX: usize = 1_000;
 const LINE_CHARS_MAX: usize = 300;
+const CLIENT_TIMERS: &[&str] = &["attempt timeout", "retry", "deadline"];
+
+/// The lines before the one that is being checked.
+#[derive(Default)]
+struct EarlierLines {
+    /// The time of the last of them.
+    latest: Span,
+    sentences: Vec<Sentence>,
+}
 
 pub(crate) fn check_script(scenario: &Scenario) -> Checked {
-    let count = scenario.script().count();
-    require(
-        count <= LINES_MAX,
-        &[Field("script")],
-        format!("too many lines: {count}"),
-        format!("at most {LINES_MAX} lines"),
-    )?;
-    let mut earlier = (Span::ZERO, Vec::new());
+    check_count(&[Field("script")], scenario.script().count(), LINES_MAX, "lines")?;
+    let mut earlier = EarlierLines::default();
     for (index, line) in scenario.script().enumerate() {
         check_line(scenario, line, &mut earlier)
-            .map_err(|it| it.under(&[Field("script"), Item(index)]))?;
+            .map_err(|problem| problem.under(&[Field("script"), Item(index)]))?;
     }
     Ok(())
 }
 
-fn check_line(
-    scenario: &Scenario,
-    line: Line<'_>,
-    (last, earlier): &mut (Span, Vec<Sentence>),
-) -> Checked {
+/// Checks a line, and adds it to `earlier`.
+fn check_line(scenario: &Scenario, line: Line<'_>, earlier: &mut EarlierLines) -> Checked {
     let chars = || line.text.chars().chain(line.caption.chars());
-    let is_line = chars().count() <= LINE_CHARS_MAX && !chars().any(char::is_control);
-    require(
-        is_line,
-        &[],
-        "this isn't a valid line",
-        format!("one line of at most {LINE_CHARS_MAX} characters"),
-    )?;
+    let is_one_line = chars().count() <= LINE_CHARS_MAX && !chars().any(char::is_control);
+    let expected = format!("one line of at most {LINE_CHARS_MAX} characters");
+    require(is_one_line, &[], "this isn't a valid line", expected)?;
     if line.text.is_empty() {
         return Ok(());
     }
-    let sentence = read(scenario, line.text, false)?;
-    let is_timed = line.at > Span::ZERO;
-    require(
-        line.at >= *last,
-        &[],
-        "this line is earlier than the one before it",
-        format!("`at {last}:` or later"),
-    )?;
-    let is_setup = |it: &Sentence| matches!(it, Sentence::Start { .. });
-    match &sentence {
-        Sentence::Start { node, .. } => {
-            let is_other =
-                |it: &Sentence| matches!(it, Sentence::Start { node: other, .. } if other != node);
-            require(
-                !is_timed && earlier.iter().all(is_other),
-                &[],
-                format!("{node} has already started"),
-                "one such line for each node, before all other lines",
-            )?;
-        }
-        Sentence::Stop | Sentence::Resume => {
-            require(is_timed, &[], "this line needs a time", format!("`at 1s: {sentence}`"))?;
-        }
-        rule if rule.is_rule() => require(
-            is_timed || !earlier.iter().all(is_setup),
-            &[],
-            "this rule follows no action",
-            "the action that sends the message first, and then the rule",
-        )?,
-        _ => {}
-    }
-    *last = line.at;
-    earlier.push(sentence);
+
+    let is_custom_protocol = false;
+    let sentence = read(scenario, line.text, is_custom_protocol)?;
+    let message = "this line is earlier than the one before it";
+    require(line.at >= earlier.latest, &[], message, format!("`at {}:` or later", earlier.latest))?;
+    check_placement(&sentence, line.is_timed(), &earlier.sentences)?;
+
+    earlier.latest = line.at;
+    earlier.sentences.push(sentence);
     Ok(())
 }
 
-/// Parses a sentence and checks its names. Those of a custom protocol are unknown.
+/// Checks that a sentence may follow the `earlier` ones, and has a time if it needs one.
+fn check_placement(sentence: &Sentence, is_timed: bool, earlier: &[Sentence]) -> Checked {
+    match sentence {
+        Sentence::Start { node, .. } => {
+            let starts_other_node = |previous: &Sentence| match previous {
+                Sentence::Start { node: started, .. } => started != node,
+                _ => false,
+            };
+            // A line that sets the initial state of a node may follow only such lines for other
+            // nodes.
+            let is_at_start = !is_timed && earlier.iter().all(starts_other_node);
+            let expected = "one such line for each node, before all other lines";
+            require(is_at_start, &[], format!("{node} has already started"), expected)
+        }
+        Sentence::StopClock | Sentence::StartClock => {
+            require(is_timed, &[], "this line needs a time", format!("`at 1s: {sentence}`"))
+        }
+        _ if sentence.is_rule() => {
+            let follows_action =
+                earlier.iter().any(|previous| !matches!(previous, Sentence::Start { .. }));
+            let expected = "the action that sends the message first, and then the rule";
+            require(is_timed || follows_action, &[], "this rule follows no action", expected)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Parses a sentence and checks the names in it. If `is_custom` is set, a custom protocol runs,
+/// whose message and timer names are unknown and are not checked.
 pub(crate) fn read(scenario: &Scenario, text: &str, is_custom: bool) -> Result<Sentence, Problem> {
     let sentence = Sentence::parse(text).ok_or_else(|| not_a_sentence(text))?;
-    let member = |who: &Address| check_member(scenario, *who);
-    let message = |name: &str| {
-        if is_custom || message_names::is_known(scenario, name) {
-            return Ok(());
-        }
-        check_name(name, "message", &message_names::current(scenario))
-    };
     match &sentence {
         Sentence::Request { client, key, node, .. } => {
-            member(client).and(member(node)).and(check_number(&[], *key, 1, KEYS_MAX - 1))
+            check_member(scenario, *client)?;
+            check_member(scenario, *node)?;
+            check_number(&[], *key, 1, KEYS_MAX - 1)?;
         }
-        Sentence::Fire { who, timer: Some(timer) } if !is_custom => {
-            let names = if who.is_node() {
-                scenario.protocol.facts().timer_names
-            } else {
-                &["attempt timeout", "retry", "deadline"]
-            };
-            let titles: Vec<&str> = names.iter().map(|it| timer_title(it)).collect();
-            member(who).and(if names.is_empty() || names.iter().any(|it| is_same_name(timer, it)) {
-                Ok(())
-            } else {
-                check_name(timer_title(timer), "timer", &titles)
-            })
+        Sentence::Fire { owner, timer } => {
+            check_member(scenario, *owner)?;
+            if !is_custom && let Some(timer) = timer {
+                check_timer_name(scenario, *owner, timer)?;
+            }
         }
-        Sentence::Fire { who, .. } | Sentence::Crash(who) | Sentence::Restart(who) => member(who),
-        Sentence::CrashAfter { node, name, .. } => member(node).and(message(name)),
-        Sentence::Deliver(it) | Sentence::Intercept(_, it) => {
-            it.from.iter().chain(&it.to).try_for_each(member).and(message(&it.name))?;
-            require(
-                it.rank.is_none() || it.from.and(it.to).is_some(),
-                &[],
-                "a numbered message needs both of its ends",
-                "a sender and a receiver instead of `*`",
-            )
+        Sentence::Crash(node) | Sentence::Restart(node) => check_member(scenario, *node)?,
+        Sentence::CrashAfter { node, name, .. } => {
+            check_member(scenario, *node)?;
+            check_message_name(scenario, name, is_custom)?;
         }
-        Sentence::Wait(span) => require(
-            *span <= RUN_MAX,
-            &[],
-            format!("`{span}` is too long"),
-            format!("at most {RUN_MAX}"),
-        ),
-        Sentence::Start { node, term, log } => {
-            require(
-                matches!(scenario.protocol, ProtocolSpec::Raft(_)),
-                &[],
-                "only Raft nodes can start with a log",
-                "lines that lead to this state",
-            )?;
-            member(node).and(require(
-                log.iter().chain([term]).is_sorted(),
-                &[],
-                "no Raft node can have this log",
-                format!("terms that never decrease, up to {term}"),
-            ))
+        Sentence::Deliver(pattern) | Sentence::Intercept(_, pattern) => {
+            check_pattern(scenario, pattern, is_custom)?;
         }
-        Sentence::Heal(_) | Sentence::Settle | Sentence::Stop | Sentence::Resume => Ok(()),
-    }?;
+        Sentence::Wait(span) => {
+            let message = format!("`{span}` is too long");
+            require(*span <= RUN_MAX, &[], message, format!("at most {RUN_MAX}"))?;
+        }
+        Sentence::Start { node, term, log } => check_initial_state(scenario, *node, *term, log)?,
+        Sentence::Heal(_) | Sentence::Settle | Sentence::StopClock | Sentence::StartClock => {}
+    }
     Ok(sentence)
 }
 
-fn check_name(found: &str, what: &str, known: &[&str]) -> Checked {
-    let is_known = known.iter().any(|name| is_same_name(found, name));
-    require(is_known, &[], format!("there is no {what} `{found}`"), one_of(known))
-        .map_err(|it| Problem { help: did_you_mean(found, known), ..it })
+fn check_timer_name(scenario: &Scenario, owner: Address, timer: &str) -> Checked {
+    let names = if owner.is_node() { scenario.protocol.facts().timer_names } else { CLIENT_TIMERS };
+    // The list is empty if the protocol's timers are unknown.
+    if names.is_empty() || names.iter().any(|name| is_same_name(timer, name)) {
+        return Ok(());
+    }
+    let titles: Vec<&str> = names.iter().map(|name| timer_title(name)).collect();
+    check_name(timer_title(timer), "timer", &titles)
 }
 
-pub(crate) fn check_member(scenario: &Scenario, who: Address) -> Checked {
-    let (kind, count): (fn(u16) -> Address, _) = match who {
+fn check_message_name(scenario: &Scenario, name: &str, is_custom: bool) -> Checked {
+    if is_custom || message_names::is_known(scenario, name) {
+        return Ok(());
+    }
+    check_name(name, "message", &message_names::current(scenario))
+}
+
+/// Checks the part of a sentence that selects messages, such as `#2 AppendEntries n1 -> n2`.
+fn check_pattern(scenario: &Scenario, pattern: &Pattern, is_custom: bool) -> Checked {
+    for endpoint in [pattern.from, pattern.to].into_iter().flatten() {
+        check_member(scenario, endpoint)?;
+    }
+    check_message_name(scenario, &pattern.name, is_custom)?;
+
+    let is_numbered = pattern.rank.is_some();
+    let has_both_ends = pattern.from.is_some() && pattern.to.is_some();
+    let message = "a numbered message needs both of its ends";
+    require(!is_numbered || has_both_ends, &[], message, "a sender and a receiver instead of `*`")
+}
+
+/// Checks a sentence that starts a Raft node in `term`. `log` holds the term of each entry.
+fn check_initial_state(scenario: &Scenario, node: Address, term: u64, log: &[u64]) -> Checked {
+    let is_raft = matches!(scenario.protocol, ProtocolSpec::Raft(_));
+    require(is_raft, &[], "only Raft nodes can start with a log", "lines that lead to this state")?;
+    check_member(scenario, node)?;
+
+    let is_possible = log.iter().chain([&term]).is_sorted();
+    let expected = format!("terms that never decrease, up to {term}");
+    require(is_possible, &[], "no Raft node can have this log", expected)
+}
+
+fn check_name(found: &str, noun: &str, known: &[&str]) -> Checked {
+    if known.iter().any(|name| is_same_name(found, name)) {
+        return Ok(());
+    }
+    Err(unknown_name(&[], format!("there is no {noun} `{found}`"), found, known))
+}
+
+/// Checks that the scenario has the node, client or monitor at `address`.
+pub(crate) fn check_member(scenario: &Scenario, address: Address) -> Checked {
+    // `address_of` builds an address of the same kind from its number, for the error message.
+    let (address_of, count): (fn(u16) -> Address, _) = match address {
         Address::Node(_) => (Address::Node, scenario.nodes),
         Address::Client(_) => (Address::Client, scenario.clients()),
         Address::Monitor(_) => (Address::Monitor, scenario.monitors.len() as u16),
     };
     let expected = match count {
         0 => "a scenario that has one".to_owned(),
-        1 => kind(1).to_string(),
-        _ => format!("{} to {}", kind(1), kind(count)),
+        1 => address_of(1).to_string(),
+        _ => format!("{} to {}", address_of(1), address_of(count)),
     };
-    require(who.index() < count.into(), &[], format!("this run has no {who}"), expected)
+    require(address.index() < count.into(), &[], format!("this run has no {address}"), expected)
 }
 
+/// Converts the reason why a line did nothing to an error message.
 pub(crate) fn describe(miss: &Miss) -> Problem {
     let (message, expected) = match miss {
         Miss::NoMessage => (
@@ -192,14 +215,24 @@ pub(crate) fn describe(miss: &Miss) -> Problem {
 /// Returns the first line of the script that did nothing in a finished run.
 pub(crate) fn idle_line(scenario: &Scenario, world: &dyn Sim) -> Option<Problem> {
     let director = Director::of(world);
-    let late = scenario.script().position(|line| line.at > scenario.until);
-    let unreached = director.and_then(|it| it.cues.front()).map(|cue| cue.line).or(late);
-    let misses = director
+    let mut idle_lines = Vec::new();
+    if let Some(director) = director {
+        idle_lines.extend(director.idle_lines());
+    }
+    // The director knows the lines that ran without effect. Add the first line that never ran: one
+    // that is still queued, or else one that is scheduled after the end of the run.
+    let first_pending = director.and_then(|director| director.cues.front()).map(|cue| cue.line);
+    let first_after_end = scenario.script().position(|line| line.at > scenario.until);
+    if let Some(index) = first_pending.or(first_after_end) {
+        idle_lines.push((index, Miss::NotReached));
+    }
+
+    // Ignore the lines before the first timed line. That line interrupts them and ends their rules,
+    // so they may have had no chance to act.
+    let first_timed = scenario.script().position(|line| line.is_timed()).unwrap_or(0);
+    let (index, miss) = idle_lines
         .into_iter()
-        .flat_map(Director::idle_lines)
-        .chain(unreached.map(|line| (line, Miss::NotReached)));
-    // A timed line takes over from the script, and cuts its rules short.
-    let first = scenario.script().position(|line| line.at > Span::ZERO).unwrap_or(0);
-    let (line, miss) = misses.filter(|(line, _)| *line >= first).min_by_key(|(line, _)| *line)?;
-    Some(describe(&miss).under(&[Field("script"), Item(line)]))
+        .filter(|(index, _)| *index >= first_timed)
+        .min_by_key(|(index, _)| *index)?;
+    Some(describe(&miss).under(&[Field("script"), Item(index)]))
 }

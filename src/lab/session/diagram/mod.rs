@@ -1,4 +1,15 @@
-//! The diagram of the protocol that a session runs.
+//! Builds the diagram of the nodes' protocol state, such as a table of their terms and logs.
+//!
+//! The protocol draws it, from a read-only view of the run (a `Moment`). Choose a method by what is
+//! to be shown:
+//!
+//! - `diagram`: the protocol's usual diagram.
+//! - `diagram_of`: the same, about one *topic*, such as a request or an election.
+//! - `own_state`: the most detailed diagram available, for stepping through a run by hand.
+//! - `log_diagram`: a table of the nodes' logs, for a protocol without a diagram of its own.
+//!
+//! A `scene` is a snapshot of the world. A *card* is the box that shows one node's status on
+//! screen. A table column that only repeats the cards is normally removed.
 
 #[cfg(test)]
 mod tests;
@@ -8,13 +19,16 @@ use crate::faults::FaultSpec;
 use crate::oracles::errors::atomic_commit::outcomes::AC1_PROPERTY;
 use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
-    Body, Cell, Column, Curve, Diagram, Fact, FalseValue, Mark, NONE, POINTS, Storage, Table, Tone,
+    Body, Cell, Column, Curve, Diagram, Fact, FalseValue, LogEntry, LogSlot, Mark, NONE, POINTS,
+    SlotStatus, Storage, Table, Tone,
 };
 use crate::protocols::common::topic::Followed;
 use crate::sim::{Address, EventId, NodeSnapshot, ProcessState, WorldSnapshot};
 
 /// Number of log entries in the default diagram.
 const ENTRIES: u64 = 12;
+/// The usual width of one entry, in characters.
+const ENTRY_WIDTH: usize = 3;
 /// The largest cluster that gets the default diagram.
 const NODES_MAX: usize = 9;
 /// The most entries that are read from the end of one node's log, which may run far ahead of the
@@ -42,7 +56,7 @@ impl Session {
         diagram.map(Diagram::without_card_columns)
     }
 
-    /// Returns the diagram with the columns that cards replace, since a lesson may name those too.
+    /// Like `diagram`, but keeps the column that repeats the cards, since a lesson may refer to it.
     pub(crate) fn diagram_with_all_columns(
         &self,
         scene: &WorldSnapshot,
@@ -52,9 +66,10 @@ impl Session {
             return None;
         }
         let mut diagram = self.with_moment(scene, subject, None, self.facts().diagram)?;
+        // Lessons do not explain generated names of values, so hide the facts that use them.
         if self.is_in_lesson() {
             for card in &mut diagram.cards {
-                card.retain(|fact| !fact.is_coded);
+                card.retain(|fact| !fact.has_generated_name);
             }
         }
         Some(diagram)
@@ -66,22 +81,24 @@ impl Session {
         scene.nodes.len() == usize::from(self.scenario.nodes)
     }
 
-    /// Returns what each node itself believes and counts. `subject` is the node that has just acted.
+    /// Returns a diagram of each node's local state. `subject` is the node that has just acted.
     pub(crate) fn own_state(
         &self,
         scene: &WorldSnapshot,
         subject: Option<Address>,
     ) -> Option<Diagram> {
-        self.with_moment(scene, subject, None, self.facts().own_state)
+        self.with_moment(scene, subject, None, self.facts().detailed_diagram)
             .or_else(|| self.diagram_with_all_columns(scene, subject))
             .or_else(|| self.log_diagram(scene))
     }
 
+    /// Returns what a node has in its log and on its disk, if the protocol reports that.
     pub(crate) fn storage(&self, scene: &WorldSnapshot, node: Address) -> Option<Storage> {
         self.with_moment(scene, None, None, |moment| (self.facts().storage)(moment, node.node()?))
     }
 
-    /// Returns the round that a node's messages carry, if `NodeStatus::epoch` is something else.
+    /// Returns the name and number of the round that a node is in, for a protocol whose
+    /// `NodeStatus::epoch` holds something else.
     pub(crate) fn own_epoch(
         &self,
         scene: &WorldSnapshot,
@@ -103,19 +120,20 @@ impl Session {
     ) -> T {
         let truth = self.panel().truth();
         let first_decision = truth.logs().get(1);
-        // A lesson's text describes the diagram as it was when the lesson was written.
+        // Show corruption and atomicity violations only while there is a fault, and never in a
+        // lesson: its text describes the diagram as it was when the lesson was written.
         let shows_damage = truth.faults().next().is_some() && !self.is_in_lesson();
 
         read(&Moment {
-            split: if shows_damage { self.atomicity_evidence() } else { &[] },
+            atomicity_evidence: if shows_damage { self.atomicity_evidence() } else { &[] },
             world: self.world(),
             now: scene.now,
             nodes: &scene.nodes,
-            is_byzantine: &|address| !truth.knows(address),
+            is_byzantine: &|address| !truth.was_never_byzantine(address),
             is_healed: &|address| {
                 scene.nodes.iter().any(|node| node.address == address && node.faults.is_empty())
             },
-            subject: subject.and_then(Address::node),
+            fault_target: subject.and_then(Address::node),
             followed,
             record: &|id| self.record(id),
             names: self.names(),
@@ -146,6 +164,8 @@ impl Session {
         if scene.nodes.len() > NODES_MAX {
             return None;
         }
+        // Show the last `ENTRIES` entries of the live node that has committed the most. `glance` is
+        // a node's status, with its commit index (`decided`) and log length.
         let running = scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
         let most_advanced = running.max_by_key(|node| (node.glance.decided, node.glance.length))?;
         let last = most_advanced.glance.length;
@@ -175,11 +195,18 @@ impl Session {
     fn log_table(&self, nodes: &[NodeSnapshot], first: u64, last: u64) -> Option<Table> {
         let mut logs = Vec::new();
         for node in nodes {
+            // `inspect` reads from the end of a log, so ask for enough entries to reach back to
+            // `first`.
             let rows_to_read = (node.glance.length + 1).saturating_sub(first).min(ENTRIES_READ_MAX);
             let log = self.inspect(node.address, rows_to_read as usize)?.report.log;
             let entries: Vec<_> = (first..=last)
                 .map(|slot| log.iter().find(|row| row.slot == slot))
-                .map(|entry| entry.map(|row| (row.epoch.to_string(), row.decided)))
+                .map(|row| {
+                    row.map(|row| LogEntry {
+                        text: row.epoch.to_string(),
+                        is_committed: row.decided,
+                    })
+                })
                 .collect();
             logs.push(entries);
         }
@@ -188,7 +215,7 @@ impl Session {
         }
 
         let columns = vec![
-            Column::new(format!("entries {first} to {last}"), ENTRIES as usize * 3),
+            Column::new(format!("entries {first} to {last}"), ENTRIES as usize * ENTRY_WIDTH),
             Column::optional("committed", 4),
         ];
         let rows = nodes

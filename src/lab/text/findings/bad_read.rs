@@ -1,38 +1,81 @@
-//! Picks from a finding's evidence the two requests by which a bad read is described.
+//! Finds out what is wrong with a read that an oracle has reported.
+//!
+//! An *oracle* checks a property of the run, and cites trace records as evidence of a violation. It
+//! may cite many requests, but a sentence needs only the bad read, and one earlier request that
+//! contradicts it.
 
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::finding_facts::{self, Evidence};
 use crate::sim::{ClientReport, EventId, EventKind, Outcome, Record};
 
-/// Each record is the end of a request.
+/// A read that returned a wrong value. Each record here is the end of a request.
 pub(crate) struct BadRead<'a> {
     pub read: &'a Record,
     pub flaw: Flaw<'a>,
 }
 
+/// What is wrong with the value of a read.
 pub(crate) enum Flaw<'a> {
-    /// No client has written its value.
+    /// No client has written the value.
     Invented,
-    /// This write or read had ended with another value before it began.
+    /// This write or read had ended with another value before the bad read began.
     Misses(&'a Record),
-    /// Its value is from the write that began later, and so is old only by this other read's account.
+    /// The value is from the later of two overlapping writes. It is stale only because this other
+    /// read has seen the writes in the opposite order.
     DisagreesWith(&'a Record),
 }
 
-fn outcome(record: &Record) -> Option<Outcome> {
-    match record.what {
-        EventKind::Client(ClientReport::Returned { outcome, .. }) => Some(outcome),
-        _ => None,
+impl<'a> BadRead<'a> {
+    /// Picks the bad read from the evidence, and finds its flaw. If the oracle singles out no read,
+    /// takes the last one. Returns `None` if there is no read, or nothing contradicts it.
+    pub fn of(
+        session: &Session,
+        evidence: &Evidence<'a>,
+        values: &ValueNames,
+    ) -> Option<BadRead<'a>> {
+        let mut reads = evidence.records.iter().copied().filter(|record| is_read(record));
+        let last_read = reads.clone().max_by_key(|record| record.id);
+        let read = evidence.bad_read().or(last_read)?;
+        let value = finding_facts::value(read);
+
+        let is_unknown = value.is_some_and(|value| !values.is_known_write(value));
+        if is_unknown && evidence.is_invented_value() {
+            return Some(BadRead { read, flaw: Flaw::Invented });
+        }
+
+        let missed = last_contradiction(session, evidence, read)?;
+        // If the read returned the later of the two writes, calling its value old would mislead.
+        // Cite another read that returned the earlier write instead, if there is one.
+        if let Some(value) = value
+            && let Some(missed_value) = finding_facts::value(missed)
+            && values.looks_newer(value, missed_value)
+            && let Some(other_read) =
+                reads.find(|other| finding_facts::value(other) == Some(missed_value))
+        {
+            return Some(BadRead { read, flaw: Flaw::DisagreesWith(other_read) });
+        }
+        Some(BadRead { read, flaw: Flaw::Misses(missed) })
     }
 }
 
-fn is_read(record: &Record) -> bool {
-    matches!(outcome(record), Some(Outcome::Read(_)))
+/// Finds the last read or write that ended with another value before `read` began.
+fn last_contradiction<'a>(
+    session: &Session,
+    evidence: &Evidence<'a>,
+    read: &Record,
+) -> Option<&'a Record> {
+    let start = request_start(session, read)?;
+    let value = finding_facts::value(read);
+    let records = evidence.records.iter().copied();
+    records
+        .filter(|record| matches!(outcome(record), Some(Outcome::Read(_) | Outcome::Written)))
+        .filter(|record| record.id < start.id && finding_facts::value(record) != value)
+        .max_by_key(|record| record.id)
 }
 
 /// Finds the record in which the request that ends in `end` began.
-fn beginning<'a>(session: &'a Session, end: &Record) -> Option<&'a Record> {
+fn request_start<'a>(session: &'a Session, end: &Record) -> Option<&'a Record> {
     let mut earlier = (0..end.id.0).rev().map_while(|id| session.record(EventId(id)));
     earlier.find(|record| {
         matches!(record.what, EventKind::Client(ClientReport::Called { .. }))
@@ -40,33 +83,13 @@ fn beginning<'a>(session: &'a Session, end: &Record) -> Option<&'a Record> {
     })
 }
 
-impl<'a> BadRead<'a> {
-    pub fn of(
-        session: &Session,
-        evidence: &Evidence<'a>,
-        values: &ValueNames,
-    ) -> Option<BadRead<'a>> {
-        let records = || evidence.records.iter().copied();
-        let reads = || records().filter(|record| is_read(record));
-        let read = evidence.bad_read().or(reads().max_by_key(|record| record.id))?;
-        let value = finding_facts::value(read);
-        if value.is_some_and(|value| !values.is_known_write(value)) && evidence.is_invented_value()
-        {
-            return Some(BadRead { read, flaw: Flaw::Invented });
-        }
-        let began = beginning(session, read)?;
-        let contradicts = |record: &&Record| {
-            matches!(outcome(record), Some(Outcome::Read(_) | Outcome::Written))
-                && record.id < began.id
-                && finding_facts::value(record) != value
-        };
-        let other = records().filter(contradicts).max_by_key(|record| record.id)?;
-        if let (Some(own), Some(rival)) = (value, finding_facts::value(other))
-            && values.looks_newer(own, rival)
-            && let Some(dissent) = reads().find(|read| finding_facts::value(read) == Some(rival))
-        {
-            return Some(BadRead { read, flaw: Flaw::DisagreesWith(dissent) });
-        }
-        Some(BadRead { read, flaw: Flaw::Misses(other) })
+fn is_read(record: &Record) -> bool {
+    matches!(outcome(record), Some(Outcome::Read(_)))
+}
+
+fn outcome(record: &Record) -> Option<Outcome> {
+    match record.what {
+        EventKind::Client(ClientReport::Returned { outcome, .. }) => Some(outcome),
+        _ => None,
     }
 }

@@ -1,4 +1,15 @@
-//! Words a finding: briefly, as a question, and as a statement. `table` has the words for each property.
+//! Puts findings into words. An *oracle* checks a property of the run, and a *finding* is its
+//! report of a violation. The finding's *subject* is the node, key or request that it is about, and
+//! its *evidence* is the trace records that it cites.
+//!
+//! | Form | Example |
+//! |---|---|
+//! | Headline, a short phrase for the symptom | `n1 is a stale leader` |
+//! | Question, which opens an explanation | `Why does n1 still act as leader?` |
+//! | Statement, which closes it | `n1 has been replaced, but still acts as leader` |
+//!
+//! `table` has a template of each form for each property, and this module fills in the
+//! placeholders. `special` replaces a template if the evidence allows a more specific sentence.
 
 mod bad_read;
 mod special;
@@ -14,21 +25,164 @@ use crate::mechanisms;
 use crate::oracles::errors::{generals_ic2, lagging_replica};
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::progress::consensus_progress;
-use crate::oracles::{Finding, Kind, Severity, Subject, display_names};
+use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent};
 
-pub(crate) struct Said {
+/// The question that opens an explanation, and the statement that closes it.
+pub(crate) struct FailureText {
     pub question: String,
     /// Without a capital or a full stop.
     pub statement: String,
-    /// A further statement, and whether it is about something that clients saw.
-    pub sequel: Option<(bool, String)>,
+    pub sequel: Option<Sequel>,
 }
 
-impl Said {
-    pub(super) fn new(question: impl Into<String>, statement: impl Into<String>) -> Said {
-        Said { question: question.into(), statement: statement.into(), sequel: None }
+/// A further statement, which follows the one about the finding itself.
+pub(crate) struct Sequel {
+    /// Whether clients saw what the statement describes.
+    pub is_seen_by_clients: bool,
+    pub text: String,
+}
+
+impl FailureText {
+    pub(super) fn new(question: impl Into<String>, statement: impl Into<String>) -> FailureText {
+        FailureText { question: question.into(), statement: statement.into(), sequel: None }
     }
+
+    /// Adds a further statement about something that clients saw.
+    fn with_failure(self, text: String) -> FailureText {
+        FailureText { sequel: Some(Sequel { is_seen_by_clients: true, text }), ..self }
+    }
+
+    /// Adds a further statement about the system's internal state.
+    fn with_error(self, text: String) -> FailureText {
+        FailureText { sequel: Some(Sequel { is_seen_by_clients: false, text }), ..self }
+    }
+}
+
+/// Describes a finding by its symptom rather than by the violated property: `stale read of k3`.
+pub fn found(finding: &Finding) -> String {
+    // There is no session here, so none of the cited records can be looked up.
+    headline(&Evidence::of(finding, |_| None))
+}
+
+/// Describes a finding by its symptom, like [`found`], but uses the trace records that it cites to
+/// be more specific.
+pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
+    let finding = evidence.finding;
+    let Some(wording) = wording(finding) else { return finding.text.clone() };
+    if let Some(special) = (wording.special_headline)(evidence) {
+        return special;
+    }
+    let raised_in = evidence.records.iter().find(|record| record.id == finding.event);
+    fill_evidence(wording.headline, evidence, raised_in.and_then(|record| record.who))
+}
+
+/// Two labels for one violation.
+pub(crate) struct ViolationLabels {
+    /// The label that also names the node or key.
+    pub long: String,
+    pub short: String,
+}
+
+/// Returns the labels for a violation.
+pub(crate) fn labels(finding: &Finding) -> ViolationLabels {
+    let name = display_names::error_name(finding.property);
+    let default = match finding.subject {
+        Subject::Node(_) | Subject::Pair(..) => "{name}: {who}",
+        Subject::Key(_) => "{name} of key {who}",
+        _ => "{name}",
+    };
+    let template = wording(finding).and_then(|wording| wording.label).unwrap_or(default);
+    let long = fill_subject(template, finding.subject).replace("{name}", name);
+    ViolationLabels { long, short: name.to_owned() }
+}
+
+/// Returns the question and the statement for the explanation of a finding.
+pub(crate) fn failure_text(
+    session: &Session,
+    finding: &Finding,
+    values: &ValueNames,
+) -> FailureText {
+    let context = Context { session, evidence: session.evidence(finding), values };
+    match wording(finding) {
+        Some(wording) => {
+            let default =
+                FailureText::new(context.fill(wording.question), context.fill(wording.statement));
+            (wording.special_statement)(&context, default)
+        }
+        // The finding is an error that a mechanism contained. Its `property` names the mechanism.
+        None if !finding.is_from_oracle() && finding.grade == Severity::Deviation => {
+            let mechanism = mechanisms::title(finding.property);
+            FailureText::new(
+                "Why did nothing fail?",
+                format!("the error is contained by {mechanism}"),
+            )
+        }
+        // Only the text of a user's oracle says what it found.
+        None => FailureText::new("Why did this happen?", finding.text.clone()),
+    }
+}
+
+/// Describes a finding in a sentence for a lesson.
+pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
+    let evidence = session.evidence(finding);
+    lesson_wording(session, &evidence).unwrap_or_else(|| headline(&evidence))
+}
+
+/// Describes those findings that a lesson words differently from a headline.
+fn lesson_wording(session: &Session, evidence: &Evidence<'_>) -> Option<String> {
+    let property = evidence.finding.property;
+    match evidence.records[..] {
+        // The node lost acknowledged data in a restart. This is the only case in which the oracle
+        // cites exactly two trace records as evidence.
+        [acknowledged, _] if property == lagging_replica::KIND.property => {
+            let Subject::Node(node) = evidence.finding.subject else { return None };
+            let entry = log_index_of(session, acknowledged.id)?;
+            Some(format!("{node} restarted without acknowledged writes, such as entry {entry}"))
+        }
+        // A loyal lieutenant has disobeyed its commander. The value 0 stands for "retreat".
+        [order, decision] if property == generals_ic2::KIND.property => {
+            let commander = order.who?;
+            let lieutenant = decision.who?;
+            let EventKind::Noted(ProtocolEvent::Decided { entry, .. }) = &decision.what else {
+                return None;
+            };
+            let retreats = entry.value == 0;
+            retreats.then(|| format!("{commander} ordered \"attack\", but {lieutenant} retreats"))
+        }
+        // Describe a stall (a period without commits) without naming its cause, because the lesson
+        // has already named the fault.
+        [start] if property == consensus_progress::KIND.property => {
+            Some(format!("requests have made no progress since {}", instant(start.at)))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the index of the log entry whose commit or acknowledgement is the trace record `event`.
+pub(crate) fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
+    let log_tracker = session.panel().truth().logs();
+    (1..=log_tracker.len()).find(|&index| {
+        let entry = log_tracker.get(index);
+        entry.is_some_and(|entry| entry.event == event || entry.acknowledged == Some(event))
+    })
+}
+
+/// Returns what the run's protocol calls its leader.
+pub(crate) fn leader_title(session: &Session) -> &'static str {
+    let is_custom_protocol = false;
+    let characteristics = session.scenario().characteristics(is_custom_protocol);
+    let is_primary = characteristics.lock_service.is_some() || characteristics.has_views;
+    if is_primary { "primary" } else { "leader" }
+}
+
+/// Looks up a finding's templates. Returns `None` only for the property of a user's oracle, or for
+/// a contained error.
+fn wording(finding: &Finding) -> Option<&'static Wording> {
+    if !finding.is_from_oracle() {
+        return None;
+    }
+    TABLE.iter().find(|wording| wording.kind.property == finding.property)
 }
 
 /// A finding in its run.
@@ -40,15 +194,16 @@ struct Context<'a> {
 
 impl Context<'_> {
     /// Returns the protocol event at which the finding was raised, and its node.
-    fn last_note(&self) -> Option<(Address, &ProtocolEvent)> {
+    fn raising_event(&self) -> Option<(Address, &ProtocolEvent)> {
         let record = self.session.record(self.evidence.finding.event)?;
-        let EventKind::Noted(note) = &record.what else { return None };
-        Some((record.who?, note))
+        let EventKind::Noted(event) = &record.what else { return None };
+        Some((record.who?, event))
     }
 
+    /// Fills in all placeholders of a question or a statement.
     fn fill(&self, template: &str) -> String {
         let session = self.session;
-        let at = session.record(self.evidence.finding.event).and_then(|it| it.who);
+        let found_at = session.record(self.evidence.finding.event).and_then(|record| record.who);
         let has_ended = session.end_of(self.evidence.finding).is_some();
         let text = template
             .replace("{is}", if has_ended { "was" } else { "is" })
@@ -58,131 +213,43 @@ impl Context<'_> {
             .replace("{leader}", leader_title(session))
             .replace("{epoch}", session.scenario().protocol.entry().words.epoch)
             .replace("{for a while}", if has_ended { " for a while" } else { "" });
-        fill(&text, &self.evidence, at)
+        fill_evidence(&text, &self.evidence, found_at)
     }
 }
 
-/// Returns `None` only for the property of a user's oracle, or for a contained error.
-fn wording(finding: &Finding) -> Option<&'static Wording> {
-    if !finding.is_from_oracle() {
-        return None;
-    }
-    TABLE.iter().find(|wording| wording.kind.property == finding.property)
-}
-
-fn fill_subject(template: &str, subject: Subject) -> String {
-    let name = |who: Address| who.to_string();
-    let (who, other) = match subject {
-        Subject::Node(who) | Subject::Call(who, _) => (name(who), None),
-        Subject::Pair(who, other) => (name(who), Some(name(other))),
-        Subject::Key(key) => (format!("k{key}"), None),
-        Subject::Slot(number) => return template.replace("{number}", &number.to_string()),
-        _ => ("a node".to_owned(), None),
-    };
-    template.replace("{who}", &who).replace("{other}", other.as_deref().unwrap_or("another node"))
-}
-
-fn fill(template: &str, evidence: &Evidence<'_>, at: Option<Address>) -> String {
+/// Fills in the placeholders that need no session. `found_at` is the node for `{at}`.
+fn fill_evidence(template: &str, evidence: &Evidence<'_>, found_at: Option<Address>) -> String {
     let nodes = evidence.nodes();
-    let both = match nodes.first().zip(nodes.iter().find(|it| Some(*it) != nodes.first())) {
-        Some((one, other)) => format!("{one} and {other}"),
-        None => "two nodes".to_owned(),
+    let both = if let Some(first) = nodes.first()
+        && let Some(second) = nodes.iter().find(|&node| node != first)
+    {
+        format!("{first} and {second}")
+    } else {
+        "two nodes".to_owned()
     };
+    let at = found_at.map_or_else(|| "a node".to_owned(), |node| node.to_string());
+
     fill_subject(template, evidence.finding.subject)
-        .replace("{at}", &at.map_or_else(|| "a node".to_owned(), |it| it.to_string()))
+        .replace("{at}", &at)
         .replace("{both}", &both)
         .replace("{text}", &evidence.finding.text)
 }
 
-pub(crate) fn leader_title(session: &Session) -> &'static str {
-    let characteristics = session.scenario().characteristics(false);
-    let is_primary = characteristics.lock_service.is_some() || characteristics.has_views;
-    if is_primary { "primary" } else { "leader" }
-}
-
-/// Describes a finding by its symptom rather than by the violated property: `stale read of k3`.
-pub fn found(finding: &Finding) -> String {
-    headline(&Evidence::of(finding, |_| None))
-}
-
-/// Describes a finding by its symptom, like [`found`], but uses the trace records that it cites to
-/// be more specific.
-pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
-    let finding = evidence.finding;
-    let Some(wording) = wording(finding) else { return finding.text.clone() };
-    let at = evidence.records.iter().find(|it| it.id == finding.event).and_then(|it| it.who);
-    (wording.special_brief)(evidence).unwrap_or_else(|| fill(wording.brief, evidence, at))
-}
-
-/// Returns a long and a short label for a violation. The long one names the node or key.
-pub(crate) fn labels(finding: &Finding) -> [String; 2] {
-    let name = display_names::error_name(finding.property);
-    let template = wording(finding).and_then(|row| row.label).unwrap_or(match finding.subject {
-        Subject::Node(_) | Subject::Pair(..) => "{name}: {who}",
-        Subject::Key(_) => "{name} of key {who}",
-        _ => "{name}",
-    });
-    [fill_subject(template, finding.subject).replace("{name}", name), name.to_owned()]
-}
-
-/// Words a finding for an explanation.
-pub(crate) fn said(session: &Session, finding: &Finding, values: &ValueNames) -> Said {
-    let context = Context { session, evidence: session.evidence(finding), values };
-    match wording(finding) {
-        Some(wording) => {
-            let usual = Said::new(context.fill(wording.question), context.fill(wording.statement));
-            (wording.special_statement)(&context, usual)
+/// Fills in `{who}` and `{other}`, or `{number}` if the subject is a slot.
+fn fill_subject(template: &str, subject: Subject) -> String {
+    let name = match subject {
+        Subject::Slot(number) => return template.replace("{number}", &number.to_string()),
+        Subject::Node(address) | Subject::Call(address, _) | Subject::Pair(address, _) => {
+            address.to_string()
         }
-        None if !finding.is_from_oracle() && finding.grade == Severity::Deviation => {
-            let by = mechanisms::title(finding.property);
-            Said::new("Why did nothing fail?", format!("the error is contained by {by}"))
-        }
-        // Only the text of a user's oracle says what it found.
-        None => Said::new("Why did this happen?", finding.text.clone()),
-    }
-}
-
-/// Describes a finding in a sentence for a lesson.
-pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
-    let evidence = session.evidence(finding);
-    let is = |kind: &Kind| kind.property == finding.property;
-    let special = match (finding.subject, &evidence.records[..]) {
-        // The node lost acknowledged data in a restart. This is the only case in which the oracle
-        // cites exactly two trace records as evidence.
-        (Subject::Node(who), [acknowledged, _]) if is(&lagging_replica::KIND) => {
-            let entry = log_index_of(session, acknowledged.id);
-            entry.map(|entry| {
-                format!("{who} restarted without acknowledged writes, such as entry {entry}")
-            })
-        }
-        (_, [ordered, obeyed]) if is(&generals_ic2::KIND) => {
-            match (ordered.who, obeyed.who, &obeyed.what) {
-                (
-                    Some(who),
-                    Some(other),
-                    EventKind::Noted(ProtocolEvent::Decided { entry, .. }),
-                ) if entry.value == 0 => {
-                    Some(format!("{who} ordered \"attack\", but {other} retreats"))
-                }
-                _ => None,
-            }
-        }
-        // Describe a stall (a period without commits) without naming its cause, because the lesson
-        // has already named the fault.
-        (_, [since]) if is(&consensus_progress::KIND) => {
-            Some(format!("requests have made no progress since {}", instant(since.at)))
-        }
-        _ => None,
+        Subject::Key(key) => format!("k{key}"),
+        _ => "a node".to_owned(),
     };
-    special.unwrap_or_else(|| headline(&evidence))
-}
-
-/// Returns the index of the log entry whose commit or acknowledgement is the trace record `event`.
-pub(crate) fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
-    let log_tracker = session.panel().truth().logs();
-    (1..=log_tracker.len()).find(|slot| {
-        log_tracker.get(*slot).is_some_and(|it| it.event == event || it.acknowledged == Some(event))
-    })
+    let other = match subject {
+        Subject::Pair(_, other) => other.to_string(),
+        _ => "another node".to_owned(),
+    };
+    template.replace("{who}", &name).replace("{other}", &other)
 }
 
 #[cfg(test)]
@@ -217,8 +284,9 @@ mod tests {
                 if !seen.insert(finding.property) {
                     continue;
                 }
-                let Said { question, statement, .. } = said(&session, finding, &values);
-                let [label, _] = labels(finding);
+                let FailureText { question, statement, .. } =
+                    failure_text(&session, finding, &values);
+                let label = labels(finding).long;
                 for text in [question, statement, label, headline(&session.evidence(finding))] {
                     let has_gap =
                         text.contains('{') || text.contains("  ") || text.starts_with(' ');

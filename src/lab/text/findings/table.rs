@@ -1,8 +1,11 @@
-//! The words for each checked property.
+//! The templates that describe a *finding*, which is a report that a checked property was violated.
+//!
+//! Each row has the property, a headline (a short phrase for the symptom), and the question and the
+//! statement that open and close an explanation. The parent module fills in these placeholders:
 //!
 //! | Placeholder | Meaning |
 //! |---|---|
-//! | `{who}`, `{other}` | The finding's subject, and the second node of a pair |
+//! | `{who}`, `{other}` | The node, client or key that it is about, and the second node of a pair |
 //! | `{number}` | The slot or order that it is about |
 //! | `{at}` | The node at which it was found |
 //! | `{both}` | The first two nodes of its evidence |
@@ -12,7 +15,7 @@
 //! | `{text}` | The oracle's own text, where that has measurements which the finding lacks |
 //! | `{name}` | The name of the violation |
 
-use super::{Context, Said, special};
+use super::{Context, FailureText, special};
 use crate::oracles::Kind;
 use crate::oracles::errors::atomic_commit::{in_doubt, outcomes, votes};
 use crate::oracles::errors::{
@@ -33,35 +36,37 @@ use crate::oracles::progress::{
     message_backlog, metastable, strong_completeness, suspects_failing_service,
 };
 
+/// The templates for one property.
 pub(super) struct Wording {
     pub kind: &'static Kind,
-    /// For a headline, a lesson or a diagram.
-    pub brief: &'static str,
-    /// What an explanation asks, and how it ends. Neither has counts, times or request ids.
+    /// A short phrase for the symptom, which lessons and diagrams also use.
+    pub headline: &'static str,
+    /// Opens an explanation. Like `statement`, it has no counts, times or request ids.
     pub question: &'static str,
+    /// Closes an explanation.
     pub statement: &'static str,
-    /// The name with its subject, if the usual form does not suit it.
+    /// The violation's name with its subject, if the default form does not suit it.
     pub label: Option<&'static str>,
-    /// These say more if the evidence allows it.
-    pub special_brief: fn(&Evidence<'_>) -> Option<String>,
-    pub special_statement: fn(&Context<'_>, Said) -> Said,
+    /// Returns a more specific `headline`, if the evidence allows one.
+    pub special_headline: fn(&Evidence<'_>) -> Option<String>,
+    /// Improves the question and the statement, if the evidence allows it.
+    pub special_statement: fn(&Context<'_>, FailureText) -> FailureText,
 }
 
 const fn row(
     kind: &'static Kind,
-    brief: &'static str,
+    headline: &'static str,
     question: &'static str,
     statement: &'static str,
 ) -> Wording {
-    let label = None;
     Wording {
         kind,
-        brief,
+        headline,
         question,
         statement,
-        label,
-        special_brief: |_| None,
-        special_statement: |_, said| said,
+        label: None,
+        special_headline: |_| None,
+        special_statement: |_, default| default,
     }
 }
 
@@ -70,16 +75,16 @@ impl Wording {
         Wording { label: Some(label), ..self }
     }
 
-    const fn with_special_brief(
+    const fn with_special_headline(
         self,
-        special_brief: fn(&Evidence<'_>) -> Option<String>,
+        special_headline: fn(&Evidence<'_>) -> Option<String>,
     ) -> Wording {
-        Wording { special_brief, ..self }
+        Wording { special_headline, ..self }
     }
 
     const fn with_special_statement(
         self,
-        special_statement: fn(&Context<'_>, Said) -> Said,
+        special_statement: fn(&Context<'_>, FailureText) -> FailureText,
     ) -> Wording {
         Wording { special_statement, ..self }
     }
@@ -93,7 +98,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why do the reads contradict each other?",
         "no single order of the requests explains what clients read",
     )
-    .with_special_brief(special::invented_value)
+    .with_special_headline(special::invented_value)
     .with_special_statement(special::bad_read),
     row(
         &regular_register::KIND,
@@ -101,7 +106,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why do the reads contradict each other?",
         "no single order of the requests explains what clients read",
     )
-    .with_special_brief(special::invented_value)
+    .with_special_headline(special::invented_value)
     .with_special_statement(special::bad_read),
     row(
         &durable::KIND,
@@ -116,7 +121,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why was a write lost?",
         "an acknowledged write is lost",
     )
-    .with_special_brief(special::lost_writes)
+    .with_special_headline(special::lost_writes)
     .with_special_statement(special::lost_in_failover),
     row(
         &no_lost_update::KIND,
@@ -166,7 +171,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why do the nodes disagree?",
         "{both} decide different values",
     )
-    .with_special_brief(special::second_value)
+    .with_special_headline(special::second_value)
     .with_special_statement(special::conflicting_successes),
     row(
         &state_machine_safety::KIND,
@@ -174,7 +179,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why do the nodes disagree?",
         "{both} decide different values",
     )
-    .with_special_brief(special::changed_decision)
+    .with_special_headline(special::changed_decision)
     .with_special_statement(special::conflicting_successes),
     row(
         &unique_prepared_certificate::KIND,
@@ -282,7 +287,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why is the transaction not atomic?",
         "{both} end the same transaction differently: one commits and one aborts",
     )
-    .with_special_brief(special::split_transaction),
+    .with_special_headline(special::split_transaction),
     row(
         &outcomes::AC2,
         "{text}",
@@ -408,8 +413,8 @@ pub(super) static TABLE: &[Wording] = &[
         "Why {is} {who} overloaded?",
         "{who}'s queue has filled up",
     )
-    .with_special_brief(special::exhausted_pool)
-    .with_special_statement(special::exhausted_pool_said),
+    .with_special_headline(special::exhausted_pool)
+    .with_special_statement(special::exhausted_pool_statement),
     row(
         &impaired_service::KIND,
         "{text}",

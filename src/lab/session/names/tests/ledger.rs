@@ -63,7 +63,7 @@ impl Ledger {
     fn read_message(&mut self, session: &Session, id: EventId, message: &MessageSummary) {
         let name = session.carried_name(id);
         self.carried.push((id, name.clone()));
-        let [label, _] = session.message_name(id).expect("it was sent");
+        let label = session.message_name(id).expect("it was sent").full;
         let value = match (message.asks(), message.answers()) {
             (Some(Op::Write { value, .. }), _) | (_, Some(Outcome::Read(Some(value)))) => {
                 if label.contains('=') || label.starts_with("value") {

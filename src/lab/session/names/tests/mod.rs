@@ -191,7 +191,7 @@ fn first_lie(base: &Session, fault: FaultSpec) -> Option<[(String, Option<String
     honest.advance_to(lie.at, u64::MAX);
     let truth = sends(&honest, first).nth(place).expect("the runs are equal up to the lie");
     let shown =
-        |run: &Session, id| (run.message_name(id).expect("sent")[0].clone(), run.carried_name(id));
+        |run: &Session, id| (run.message_name(id).expect("sent").full, run.carried_name(id));
     Some([shown(&lying, lie.id), shown(&honest, truth.id)])
 }
 

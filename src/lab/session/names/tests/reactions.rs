@@ -71,7 +71,7 @@ fn check(session: &Session, found: &mut BTreeSet<String>) {
             format!("{}: {name} {it}: {:?}", protocol.name, session.reaction(arrival.id))
         }));
         if seen.insert(name) {
-            assert!(session.naming().means(name, detail), "a script cannot name {name}");
+            assert!(session.naming().refers_to(name, detail), "a script cannot name {name}");
             assert!(message_names::is_known(session.scenario(), name), "{name} is refused");
             let caption = node_steps::narrate(session, arrival).remove(0);
             assert!(caption.ends_with('.') && !caption.contains("  "), "{caption}");
