@@ -1,4 +1,11 @@
-//! Each protocol's two experiments, and the defences of the failure classes, from `assets/lab-experiments.ron`.
+//! The faults and comparisons that the lab suggests, from `assets/lab-experiments.ron`.
+//!
+//! Each protocol's `ProtocolExperiments` has two faults: one within its failure model, and one
+//! beyond it. After a fault, a `Comparison` reruns it with one change, such as another protocol or
+//! a defence that is switched on.
+//!
+//! The *lab* is the screen that shows a run. A *verdict* is its judgement of a fault, such as
+//! "tolerated". A *switch* is a protocol option that can be turned on or off during a run.
 
 use std::sync::LazyLock;
 
@@ -15,13 +22,14 @@ use crate::sim::{Instant, Span};
 use crate::workloads::MonitorSpec;
 
 /// The time that a cluster gets to start, or to recover, before an experiment.
-const SETTLING: Span = Span::secs(1);
+const SETTLING_TIME: Span = Span::secs(1);
 /// How long before a fault the other run of a comparison sets its switch.
 const SWITCH_LEAD: Span = Span(1);
 
+/// One protocol's guarantee, assumptions, experiments and comparisons.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Tour {
+pub(crate) struct ProtocolExperiments {
     protocol: String,
     /// The id of the property that a verdict names, unless the fault threatens another sooner.
     pub guarantee: String,
@@ -31,7 +39,7 @@ pub(crate) struct Tour {
     pub within: LabExperiment,
     /// A fault outside its failure model.
     pub beyond: LabExperiment,
-    /// What copes better with that fault.
+    /// A change that copes better with that fault.
     #[serde(default)]
     pub comparison: Option<Comparison>,
     #[serde(default)]
@@ -46,8 +54,9 @@ pub(crate) struct Tour {
 pub(crate) struct LabExperiment {
     /// The fault in a few words, for the lists of protocols.
     pub summary: String,
-    /// The two halves of the hint. The question stays until the verdict.
+    /// The first half of the hint, such as "Crash the leader."
     pub action: String,
+    /// The second half of the hint, which stays on the screen until the verdict.
     pub question: String,
     pub fault: FaultSpec,
     /// The course of events to look for.
@@ -56,6 +65,7 @@ pub(crate) struct LabExperiment {
     pub principle: String,
 }
 
+/// A second run of the same fault, with one change.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Comparison {
@@ -89,7 +99,7 @@ pub(crate) struct Defence {
     pub comparison: Comparison,
 }
 
-/// A `Change` as the file has it.
+/// A `Change` as it is written in the file.
 #[derive(Debug, Deserialize)]
 enum Alternative {
     Protocol(String),
@@ -98,49 +108,56 @@ enum Alternative {
     Setting(String),
 }
 
-static TOURS: LazyLock<Vec<Tour>> = LazyLock::new(|| {
+static EXPERIMENTS: LazyLock<Vec<ProtocolExperiments>> = LazyLock::new(|| {
     let text = include_str!("../../assets/lab-experiments.ron");
-    let mut tours: Vec<Tour> = parse::read_ron("experiments", text).unwrap_or_default();
-    for tour in &mut tours {
-        let name = protocols::find(&tour.protocol).map(builtin::steady).unwrap_or_default();
-        tour.cluster = builtin::find(&name).and_then(|text| read_scenario(&name, text).ok());
+    let mut all: Vec<ProtocolExperiments> =
+        parse::read_ron("experiments", text).unwrap_or_default();
+    for experiments in &mut all {
+        let name = protocols::find(&experiments.protocol).map(builtin::steady).unwrap_or_default();
+        experiments.cluster = builtin::find(&name).and_then(|text| read_scenario(&name, text).ok());
     }
-    tours
+    all
 });
 
-impl Tour {
-    pub fn find(protocol: &str) -> Option<&'static Tour> {
-        TOURS.iter().find(|it| it.protocol == protocol)
+impl ProtocolExperiments {
+    /// Returns the experiments of the protocol with this name.
+    pub fn find(protocol: &str) -> Option<&'static ProtocolExperiments> {
+        EXPERIMENTS.iter().find(|experiments| experiments.protocol == protocol)
     }
 
-    pub fn of(session: &Session) -> Option<&'static Tour> {
+    /// Returns the experiments of a run's protocol, even if the user has changed the cluster. Use
+    /// this to look up the guarantee and the assumptions, and `offered` to suggest a fault.
+    pub fn of(session: &Session) -> Option<&'static ProtocolExperiments> {
         if !session.is_free_running_cluster() {
             return None;
         }
-        Tour::find(session.scenario().protocol.entry().name)
+        ProtocolExperiments::find(session.scenario().protocol.entry().name)
     }
 
-    /// Returns the tour if its faults fit the run's cluster, and the scenario has none of its own.
-    pub fn offered(session: &Session) -> Option<&'static Tour> {
-        let (tour, own) = (Tour::of(session)?, session.scenario());
-        let usual = tour.cluster.as_ref()?;
-        let fits = own.nodes == usual.nodes
-            && own.workload == usual.workload
-            && own.topology == usual.topology;
-        (fits && own.faults.is_empty()).then_some(tour)
+    /// Returns the experiments if their faults fit the run's cluster, and the scenario has no
+    /// faults of its own.
+    pub fn offered(session: &Session) -> Option<&'static ProtocolExperiments> {
+        let experiments = ProtocolExperiments::of(session)?;
+        let default = experiments.cluster.as_ref()?;
+        let scenario = session.scenario();
+        let has_default_shape = scenario.nodes == default.nodes
+            && scenario.workload == default.workload
+            && scenario.topology == default.topology;
+        (has_default_shape && scenario.faults.is_empty()).then_some(experiments)
     }
 
+    /// Returns whether the protocol is configured as in the default cluster, with no switch set.
     pub fn has_default_settings(&self, session: &Session) -> bool {
-        let own = session.scenario();
-        let is_switched =
-            session.commands().iter().any(|it| matches!(it.1, RunCommand::Set { .. }));
-        !is_switched
-            && former_rules::removed(own).switches.is_empty()
-            && self.cluster.as_ref().is_some_and(|it| it.protocol == own.protocol)
+        let scenario = session.scenario();
+        let has_set_switch =
+            session.commands().iter().any(|(_, command)| matches!(command, RunCommand::Set { .. }));
+        !has_set_switch
+            && former_rules::with_current_rules(scenario).switches.is_empty()
+            && self.cluster.as_ref().is_some_and(|default| default.protocol == scenario.protocol)
     }
 
     pub fn monitors(&self) -> &[MonitorSpec] {
-        self.cluster.as_ref().map_or(&[], |usual| &usual.monitors)
+        self.cluster.as_ref().map_or(&[], |default| &default.monitors)
     }
 
     pub const fn lab_experiments(&self) -> [&LabExperiment; 2] {
@@ -157,33 +174,39 @@ impl Tour {
         let defence = self.defences.iter().find(|defence| {
             defence.against.iter().any(|name| name == variant)
                 && (!defence.on_leader || run.is_on_leader(fault))
-                && self.has_point(&defence.comparison, run, fault)
+                && self.is_worth_comparing(&defence.comparison, run, fault)
         })?;
         Some(&defence.comparison)
     }
 
     /// Returns whether a defence is new to a run, and could matter in a cluster of its shape.
-    fn has_point(
+    fn is_worth_comparing(
         &self,
         comparison: &'static Comparison,
         run: &Assessment<'_>,
         fault: &AssessedFault,
     ) -> bool {
-        let own = run.session.scenario();
-        let Some(usual) = &self.cluster else { return false };
+        let Some(default) = &self.cluster else { return false };
         let change = comparison.change();
         if let Change::Switch { switch, on } = change {
             return !run.session.scene().switches.contains(&(switch, on));
         }
-        if own.protocol != usual.protocol || own.monitors != usual.monitors {
+
+        let scenario = run.session.scenario();
+        // The other changes are written for the default protocol settings and monitors.
+        if scenario.protocol != default.protocol || scenario.monitors != default.monitors {
             return false;
         }
         if comparison.measure == Some(Measure::Quorum) {
-            let has_quorum = fault.targets.len() <= usize::from(own.bound().down);
-            return has_quorum == comparison.removes && change.apply(own).is_some();
+            // Removing a defence matters if the quorum survives, and adding one if it does not.
+            let has_quorum = fault.targets.len() <= usize::from(scenario.bound().down);
+            return has_quorum == comparison.removes && change.apply(scenario).is_some();
         }
         match change {
-            Change::Algorithm(_) => change.apply(own).is_some_and(|other| other.bound().liars > 0),
+            // Another protocol helps only if it tolerates a Byzantine node at this cluster size.
+            Change::Algorithm(_) => {
+                change.apply(scenario).is_some_and(|changed| changed.bound().liars > 0)
+            }
             _ => true,
         }
     }
@@ -196,16 +219,25 @@ impl Tour {
 
 /// Returns the time from which the cluster is ready for an experiment.
 pub(crate) fn settled_at(run: &Assessment<'_>) -> Instant {
-    run.faults.iter().filter_map(|it| it.healed).max().unwrap_or_default() + SETTLING
+    let last_repair = run.faults.iter().filter_map(|fault| fault.healed).max();
+    last_repair.unwrap_or_default() + SETTLING_TIME
+}
+
+fn targets_only_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    fault.targets.len() == 1 && run.is_on_leader(fault)
+}
+
+/// Returns a fault that targets whichever node is the leader, in place of an address.
+fn retargeted_at_leader(spec: &FaultSpec) -> FaultSpec {
+    spec.clone().aimed(|_| Some(Target::Leader))
 }
 
 impl LabExperiment {
     /// Returns whether a fault is this one, even if it named the leader by its address.
     pub fn matches(&self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
-        let is_leader = fault.targets.len() == 1 && run.is_on_leader(fault);
         let spec = &fault.fault.spec;
         *spec == self.fault
-            || is_leader && spec.clone().aimed(|_| Some(Target::Leader)) == self.fault
+            || (targets_only_leader(run, fault) && retargeted_at_leader(spec) == self.fault)
     }
 }
 
@@ -215,29 +247,35 @@ impl Comparison {
         injected.max(Instant(self.not_before.0))
     }
 
-    /// Starts the other run, in which the latest fault of `run` meets the same role.
+    /// Starts the other run, in which the latest fault of `run` targets a node with the same role.
     pub fn start(&'static self, run: &Assessment<'_>) -> Option<Session> {
         let fault = run.faults.last()?;
         let change = self.change();
         let mut scenario = for_rerun(run.session);
+        // Without a measure, the other run gets exactly the same faults at the same times.
         if self.measure.is_none() {
             return change.start(&scenario, None, run.session.seed());
         }
+
+        // Put the fault off until the changed cluster has had time to start.
         let index = scenario.fault_ids().iter().position(|id| *id == fault.fault.id)?;
         let planned = scenario.faults.get_mut(index)?;
         let delay = Span(self.not_before.0.saturating_sub(planned.at.0));
         planned.at = planned.at + delay;
         planned.until = planned.until.map(|until| until + delay);
+
         if let Change::Switch { switch, on } = change {
             // A switch can wait for the fault, so that both runs have the same past.
             let at = Span(planned.at.0.saturating_sub(SWITCH_LEAD.0));
             scenario.switches.push(PlannedSwitch { at, switch: switch.to_owned(), on });
             return Some(Session::new(scenario, run.session.seed()));
         }
-        // With another past, the other run may have another leader.
-        let is_domain = matches!(planned.fault.inner(), FaultSpec::Correlated { .. });
-        if fault.targets.len() == 1 && run.is_on_leader(fault) && !is_domain {
-            planned.fault = planned.fault.clone().aimed(|_| Some(Target::Leader));
+
+        // Any other change applies from the start, so the other run may elect another leader. Aim
+        // at that leader, unless the fault targets a failure domain such as a zone.
+        let targets_domain = matches!(planned.fault.inner(), FaultSpec::Correlated { .. });
+        if targets_only_leader(run, fault) && !targets_domain {
+            planned.fault = retargeted_at_leader(&planned.fault);
         }
         change.start(&scenario, None, run.session.seed())
     }

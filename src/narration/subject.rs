@@ -1,5 +1,11 @@
-//! What the lab is telling the user about. The headline, the explanation and a comparison all take
-//! their subject from here, so that they name the same node, key or transaction.
+//! The *subject* of the lab: the walkthrough and the finding that it is explaining.
+//!
+//! A *finding* is an error or a violation that a property checker reports, and a run may have many.
+//! The headline (the sentence that sums up the run), the explanation and a comparison all take
+//! their finding from here, so that they name the same node, key or transaction.
+//!
+//! A *walkthrough* is the key events, or *steps*, that follow a fault. A *topic* is the request,
+//! election or other activity that an event belongs to. The screen shows one topic at a time.
 
 use crate::lab::Session;
 use crate::lab::assessment::{Assessment, properties};
@@ -10,7 +16,6 @@ use crate::oracles::client_harm::Harm;
 use crate::oracles::errors::gray_failure;
 use crate::oracles::progress::metastable;
 use crate::oracles::{Finding, Signal};
-use crate::sim::collections::Sort;
 
 /// The most findings that are searched for a topic.
 const SEARCH_MAX: usize = 200;
@@ -27,19 +32,20 @@ pub(crate) struct Subject {
 }
 
 impl Subject {
-    /// Of several findings of one kind, chooses the one that the steps of `told` lead to, or else
-    /// the one in the picture, whose topic is `shown`.
+    /// Of several findings of one property, chooses the one that the walkthrough's steps lead to,
+    /// or else the one whose topic is on the screen.
     pub fn choose(
         run: &Assessment<'_>,
-        told: Option<&Walkthrough>,
-        shown: Option<Topic>,
+        walkthrough: Option<&Walkthrough>,
+        shown_topic: Option<Topic>,
     ) -> Subject {
-        let mut subject = Subject { walkthrough: told.cloned(), ..Subject::default() };
+        let mut subject = Subject { walkthrough: walkthrough.cloned(), ..Subject::default() };
         if let Some(walkthrough) = &mut subject.walkthrough {
             walkthrough.events.retain(|event| event.record() < run.session.next_record());
         }
-        let kind = subject.violation(run).or_else(|| state_finding(run));
-        subject.finding = kind.map(|first| subject.closest(run.session, first, shown));
+        if let Some(default) = subject.violation(run).or_else(|| state_finding(run)) {
+            subject.finding = Some(subject.most_relevant(run.session, default, shown_topic));
+        }
         subject
     }
 
@@ -47,27 +53,26 @@ impl Subject {
         self.walkthrough.as_ref().map_or(&[], |walkthrough| &walkthrough.events)
     }
 
-    /// Returns whether a finding is a violation from before the steps. It stays in the verdict, but
-    /// they are not about it.
+    /// Returns whether a finding is a violation from before the walkthrough's fault or repair. The
+    /// verdict still reports such a violation, but the steps do not explain it.
     pub fn is_earlier(&self, finding: &Finding) -> bool {
-        let Some(walkthrough) =
-            self.walkthrough.as_ref().filter(|walkthrough| !walkthrough.events.is_empty())
-        else {
-            return false;
-        };
-        finding.is_safety() && finding.at < walkthrough.occasion.at
+        let Some(walkthrough) = &self.walkthrough else { return false };
+        !walkthrough.events.is_empty()
+            && finding.is_safety()
+            && finding.at < walkthrough.occasion.at
     }
 
-    /// Returns the chosen finding in place of `other`, if the two are of one kind.
+    /// Returns the chosen finding in place of `other`, if the two are of the same property.
     pub fn in_place_of<'a>(&'a self, other: &'a Finding) -> &'a Finding {
-        self.finding.as_ref().filter(|own| own.property == other.property).unwrap_or(other)
+        self.finding.as_ref().filter(|chosen| chosen.property == other.property).unwrap_or(other)
     }
 
     /// Returns the finding whose causes answer "why?".
     pub fn question(&self, run: &Assessment<'_>) -> Option<Finding> {
-        let current = self.finding.clone().or_else(|| run.abort());
-        let current = current.or_else(|| run.main_finding().cloned());
-        // What an earlier fault has done is not part of the walkthrough.
+        let current =
+            self.finding.clone().or_else(|| run.abort()).or_else(|| run.main_finding().cloned());
+        // Fall back on past failures only if there is no walkthrough. They may be the work of an
+        // earlier fault, which the walkthrough is not about.
         if current.is_some() || self.walkthrough.is_some() {
             return current;
         }
@@ -87,37 +92,66 @@ impl Subject {
         }
     }
 
-    fn closest(&self, session: &Session, first: &Finding, shown: Option<Topic>) -> Finding {
+    /// Returns the finding with the property of `default` that best matches the steps or the screen.
+    fn most_relevant(
+        &self,
+        session: &Session,
+        default: &Finding,
+        shown_topic: Option<Topic>,
+    ) -> Finding {
         for step in self.steps() {
-            if let Fact::Violates(told) = &step.fact
-                && told.property == first.property
+            if let Fact::Violates(violation) = &step.fact
+                && violation.property == default.property
             {
-                return (**told).clone();
+                return Finding::clone(violation);
             }
         }
-        let mut alike = session.active_findings();
-        alike.retain(|finding| finding.property == first.property);
-        alike.truncate(SEARCH_MAX);
-        // All participants of a transaction are in doubt alike, and the causes begin with the first.
-        alike.order_by_key(|finding| finding.event);
-        alike.insert(if first.is_safety() { 0 } else { alike.len() }, first);
-        let mut wanted: Vec<Topic> = self.steps().iter().rev().map(|step| step.topic).collect();
-        // Steps that lead to a violation keep it, wherever the picture goes afterwards.
+
+        let candidates = findings_like(session, default);
+        for topic in self.preferred_topics(shown_topic) {
+            if let Some(&finding) =
+                candidates.iter().find(|finding| topic_of(session, finding) == topic)
+            {
+                return finding.clone();
+            }
+        }
+        default.clone()
+    }
+
+    /// Lists the topics of the steps, latest first, and then the topic on the screen.
+    fn preferred_topics(&self, shown_topic: Option<Topic>) -> Vec<Topic> {
+        let mut topics: Vec<Topic> = self.steps().iter().rev().map(|step| step.topic).collect();
+        // If the steps lead to a violation, it stays the subject whatever the screen shows next.
         if !self.walkthrough.as_ref().is_some_and(|walkthrough| walkthrough.is_unsafe) {
-            wanted.extend(shown);
+            topics.extend(shown_topic);
         }
-        wanted.dedup();
-        for topic in wanted {
-            if let Some(found) = alike.iter().find(|finding| topic_of(session, finding) == topic) {
-                return (*found).clone();
-            }
-        }
-        first.clone()
+        topics.dedup();
+        topics
     }
 }
 
-/// Returns the topic of a finding. An oracle notices a wait at whatever happens next, so the record
-/// at which it was raised counts only if it is part of the evidence.
+/// Lists `default` and the active findings of the same property, in order of preference.
+fn findings_like<'a>(session: &'a Session, default: &'a Finding) -> Vec<&'a Finding> {
+    let mut findings = session.active_findings();
+    findings.retain(|finding| finding.property == default.property);
+    findings.truncate(SEARCH_MAX);
+    // All participants of a transaction are equally in doubt, and the causes begin with the first.
+    findings.sort_by_key(|finding| finding.event);
+
+    // Among findings with the same topic, a violation prefers `default`, and any other finding
+    // prefers the earliest.
+    if default.is_safety() {
+        findings.insert(0, default);
+    } else {
+        findings.push(default);
+    }
+    findings
+}
+
+/// Returns the request, election or other topic that a finding is about.
+///
+/// A checker notices a missed deadline at the next record, which may be unrelated. So the record at
+/// which a finding was raised counts only if it is part of the evidence.
 pub(crate) fn topic_of(session: &Session, finding: &Finding) -> Topic {
     let record = match finding.evidence.last() {
         Some(last) if !finding.evidence.contains(&finding.event) => *last,
@@ -126,11 +160,11 @@ pub(crate) fn topic_of(session: &Session, finding: &Finding) -> Topic {
     topics::of(session, record)
 }
 
-/// Returns the finding that the run's state consists of, unless that sums up many requests.
+/// Returns the finding behind the run's current state, unless that sums up many requests.
 fn state_finding<'a>(run: &'a Assessment<'_>) -> Option<&'a Finding> {
     let finding = run.stale_leader_finding().or(run.state_finding())?;
-    let is_of_requests = Harm::of(finding).is_some_and(Harm::is_outage)
+    let covers_many_requests = Harm::of(finding).is_some_and(Harm::is_outage)
         || properties::is(finding, &[&gray_failure::KIND, &metastable::KIND])
-        || run.flow.is_some() && !finding.is_safety();
-    if is_of_requests { None } else { Some(finding) }
+        || (run.flow.is_some() && !finding.is_safety());
+    if covers_many_requests { None } else { Some(finding) }
 }

@@ -1,8 +1,11 @@
-//! Plans what the lab follows next, and how fast.
+//! Plans which messages the lab animates next, and how fast.
 //!
-//! A run is deterministic, so a copy of it tells what is coming. `forecast` sorts those events by
-//! topic, and `choice` picks the most telling one. `excerpt` trims it to what is worth watching,
-//! `timing` gives each part its real time, and the result is a `Shot`. The run itself is not changed.
+//! A run has far too many messages to watch, so the lab shows one *topic* at a time, such as a
+//! request or an election. A `Shot` is the plan for showing one topic.
+//!
+//! A run is deterministic, so a copy that runs ahead reveals what is coming. `forecast` groups those
+//! events by topic, and `choice` picks the most interesting topic. `excerpt` trims it to what is
+//! worth watching, and `timing` sets the playback speed of each part. The run itself is not changed.
 //! If a fault has a walkthrough, `sequence` plans its shots instead.
 
 mod choice;
@@ -12,8 +15,8 @@ mod sequence;
 mod shot;
 mod timing;
 
-pub(crate) use choice::{Brief, Interest};
-pub(crate) use forecast::{Forecast, Timeout, Turn};
+pub(crate) use choice::{Interest, ShotContext};
+pub(crate) use forecast::{Forecast, Timeout, TurningPointKind};
 pub(crate) use shot::{Report, Shot, Step};
 pub(crate) use timing::{HOP_US, SPREAD_SLOWDOWN};
 

@@ -1,13 +1,22 @@
-//! The plan for showing one topic: its messages, its turns, and the speed of each part.
+//! A *shot* is the plan for showing one topic, such as a request or an election: which messages to
+//! animate, what the headline reports, and how fast each part plays.
+//!
+//! It is built from an *excerpt*, the events of the topic that are worth watching. A *hop* is the
+//! longest that a message usually takes.
+//!
+//! A *turning point* is an event worth reporting, such as a decision. The *headline* is the
+//! sentence on the screen that reports it. In a failure detector, each topic is the health of one
+//! *member*.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use super::choice::{Brief, Interest};
-use super::forecast::{Effect, Forecast, Thread, Timeout, Turn};
-use super::timing::Timing;
+use super::choice::{Choice, Interest, ShotContext};
+use super::forecast::{Forecast, Message, Timeout, TopicEvents, TurningPoint, TurningPointKind};
+use super::timing::{Timing, TimingPlanner};
 use super::{Followed, Topic};
+use crate::lab::Session;
 use crate::lab::text::message_label::with_value;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant, Op, Outcome};
 
 /// For how many hops a member is watched if nothing about it is coming.
@@ -17,9 +26,10 @@ const INTERLUDE_HOPS: u64 = 25;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Shot {
+    /// The topic, with what the protocol's diagram needs to show it.
     pub followed: Followed,
     pub interest: Interest,
-    /// What the client asked for, if the topic began with a request.
+    /// The client's operation, if the topic began with a request.
     pub op: Option<Op>,
     /// That client, and the serial number of its request.
     pub call: Option<(Address, u32)>,
@@ -29,10 +39,10 @@ pub(crate) struct Shot {
     pub is_unfinished: bool,
     /// The messages for which the clock slows down, by kind.
     pub steps: Vec<Step>,
-    /// The other messages that bring the topic's news to a node.
+    /// The other messages that bring an update or a suspicion to a node.
     pub carriers: BTreeSet<EventId>,
     pub timeouts: Vec<Timeout>,
-    /// What the headline tells, in order.
+    /// What the headline reports, in order.
     pub reports: Vec<Report>,
     pub timing: Timing,
 }
@@ -42,112 +52,111 @@ pub(crate) struct Shot {
 pub(crate) struct Step {
     pub name: String,
     pub begins: Instant,
-    pub messages: Vec<Sending>,
+    pub messages: Vec<StepMessage>,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sending {
+pub(crate) struct StepMessage {
+    /// The record in which it is sent.
     pub sent: EventId,
     pub sent_at: Instant,
+    /// When it arrives or is shown as lost, if that is known.
     pub ends_at: Option<Instant>,
     pub is_lost: bool,
 }
 
-/// A turn that one or more nodes have taken by a time.
+/// Something that one or more nodes have done by a time, such as "n1 and n2 commit".
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Report {
     pub at: Instant,
-    pub turn: Turn,
-    pub who: Vec<Address>,
+    pub turn: TurningPointKind,
+    pub nodes: Vec<Address>,
     /// The node from which they all learned a transaction's outcome, directly or through each other.
-    pub told_by: Option<Address>,
-}
-
-impl Step {
-    pub fn is_under_way(&self, now: Instant) -> bool {
-        self.messages.iter().any(|it| it.sent_at <= now && it.ends_at.is_none_or(|at| now < at))
-    }
+    pub outcome_sender: Option<Address>,
 }
 
 impl Shot {
-    pub(super) fn of(
-        forecast: &Forecast,
-        (topic, interest): (Topic, Interest),
-        brief: &Brief<'_>,
-    ) -> Shot {
-        let (now, excerpt) = (brief.now, forecast.excerpt(topic, brief.now));
-        let Thread { messages, timeouts, effects } = &excerpt;
-        let starts =
-            messages.iter().map(|it| it.sent_at).chain(timeouts.iter().map(|it| it.started));
-        let begins = match topic {
-            Topic::Member(_) => now,
-            _ => starts.chain(effects.iter().map(|it| it.at)).min().unwrap_or(now).max(now),
-        };
-        let last_effect = effects.iter().map(|it| it.at).max();
-        let arrivals = messages.iter().map(|it| it.ends_at.unwrap_or(it.sent_at + forecast.hop));
-        let last_event = arrivals.chain(timeouts.iter().map(|it| it.expires)).max();
-        let ends = match (topic, last_effect.filter(|at| *at > now)) {
-            (Topic::Election, Some(won)) => Some(won),
-            (Topic::Member(_), None) => last_event.map(|at| at + forecast.hops(INTERLUDE_HOPS)),
-            _ if interest == Interest::Equivocation => last_event.max(last_effect),
-            // Messages that are still on their way by then arrive while the result is read.
-            (Topic::Request(..) | Topic::Instance(..), Some(result)) => Some(result),
-            _ => last_event.max(last_effect),
-        };
-        let ends = ends.filter(|at| *at > now).unwrap_or(now + forecast.hops(IDLE_HOPS));
+    /// Plans the shot of a chosen topic, with its timing and reports.
+    pub(super) fn of(forecast: &Forecast, choice: Choice, context: &ShotContext<'_>) -> Shot {
+        let topic = choice.topic;
+        let now = context.now;
+        let excerpt = forecast.excerpt(topic, now);
+        let begins = start_time(topic, &excerpt, now);
+        let ends = end_time(forecast, choice, &excerpt, now);
 
-        let timing = Timing::of(forecast, (topic, &excerpt), [now, begins, ends], brief.real_us);
-        let mut shot = Shot::showing(forecast, (topic, interest), &excerpt, [begins, ends], timing);
+        let planner = TimingPlanner { forecast, topic, excerpt: &excerpt, now, begins, ends };
+        let timing = planner.within(context.real_us);
+        let mut shot = Shot::without_reports(forecast, choice, &excerpt, begins..ends, timing);
+        shot.reports = reports(topic, &excerpt);
 
-        let earlier = brief.previous.filter(|it| it.topic() == topic);
-        let arrivals = &mut shot.followed.arrivals;
-        arrivals.extend(earlier.iter().flat_map(|it| &it.followed.arrivals));
-        arrivals.order_by_key(|it| *it);
-        arrivals.dedup_by_key(|it| it.0);
-        let mut reports = reports(topic, &excerpt);
-        // The last conclusion about a member holds until there is another.
-        let standing = earlier
-            .and_then(|it| it.reports.last())
-            .filter(|it| matches!(it.turn, Turn::Suspects | Turn::DeclaresDead));
-        reports.splice(..0, standing.cloned());
-        Shot { reports, ..shot }
+        if let Some(previous) = context.previous
+            && previous.topic() == topic
+        {
+            shot.continue_from(previous);
+        }
+        shot
     }
 
-    /// Creates a shot that reports nothing.
-    pub(super) fn showing(
+    /// Builds a shot from an excerpt and a timing that are already planned. A walkthrough of a
+    /// fault uses this directly, because it has sentences of its own.
+    pub(super) fn without_reports(
         forecast: &Forecast,
-        (topic, interest): (Topic, Interest),
-        excerpt: &Thread,
-        [begins, ends]: [Instant; 2],
+        Choice { topic, interest }: Choice,
+        excerpt: &TopicEvents,
+        period: Range<Instant>,
         timing: Timing,
     ) -> Shot {
-        let Thread { messages, timeouts, effects } = excerpt;
+        let TopicEvents { messages, timeouts, turning_points } = excerpt;
         let is_update = matches!(topic, Topic::Update { .. });
-        let stores = effects.iter().filter(|it| is_update && it.turn == Turn::Stores);
-        let mut arrivals: Vec<_> = stores.map(|it| (it.who, it.at)).collect();
-        arrivals.order_by_key(|it| *it);
-        // A node stores an update again if a corrupt copy replaces the correct one.
-        arrivals.dedup_by_key(|(node, _)| *node);
+
+        let mut arrivals = Vec::new();
+        if is_update {
+            let stores =
+                turning_points.iter().filter(|point| point.kind == TurningPointKind::Stores);
+            arrivals.extend(stores.map(|store| (store.node, store.at)));
+            // A node stores an update again if a corrupt copy replaces the correct one.
+            keep_first_per_node(&mut arrivals);
+        }
+        let carriers = if topic.is_gossiped() {
+            turning_points.iter().filter_map(|point| point.cause).collect()
+        } else {
+            BTreeSet::new()
+        };
+        let call = match topic {
+            Topic::Request(client, serial) => Some((client, serial)),
+            _ => messages
+                .iter()
+                .find_map(|message| Some((message.from, message.detail.request_serial()?))),
+        };
+        let initiator = messages.first().map(|message| message.from);
+
         Shot {
-            followed: Followed { topic, initiator: messages.first().map(|it| it.from), arrivals },
+            followed: Followed { topic, initiator, arrivals },
             interest,
             op: excerpt.op(),
-            call: match topic {
-                Topic::Request(client, serial) => Some((client, serial)),
-                _ => messages.iter().find_map(|it| Some((it.from, it.detail.request_serial()?))),
-            },
-            begins,
-            ends,
-            is_unfinished: is_update && ends + forecast.hops(IDLE_HOPS) > forecast.end(),
-            steps: steps(forecast, excerpt),
-            carriers: effects
-                .iter()
-                .filter(|_| topic.is_news())
-                .filter_map(|it| it.cause)
-                .collect(),
+            call,
+            begins: period.start,
+            ends: period.end,
+            // An update that is still spreading near the end of the forecast may spread further.
+            is_unfinished: is_update && period.end + forecast.hops(IDLE_HOPS) > forecast.end(),
+            steps: steps(&forecast.session, excerpt),
+            carriers,
             timeouts: timeouts.clone(),
             reports: Vec::new(),
             timing,
+        }
+    }
+
+    /// Carries over what is still true from the previous shot of the same topic.
+    fn continue_from(&mut self, previous: &Shot) {
+        self.followed.arrivals.extend(&previous.followed.arrivals);
+        keep_first_per_node(&mut self.followed.arrivals);
+
+        // The last conclusion about a member holds until there is another.
+        if let Some(last) = previous.reports.last()
+            && matches!(last.turn, TurningPointKind::Suspects | TurningPointKind::DeclaresDead)
+        {
+            self.reports.insert(0, last.clone());
         }
     }
 
@@ -155,94 +164,191 @@ impl Shot {
         self.followed.topic
     }
 
-    /// Returns the timeout that is running out.
+    /// Returns the timeout whose timer is running.
     pub fn wait(&self, now: Instant) -> Option<&Timeout> {
-        self.timeouts.iter().find(|it| (it.started..it.expires).contains(&now))
+        self.timeouts.iter().find(|timeout| (timeout.started..timeout.expires).contains(&now))
     }
 
-    /// Ends the shot here, because the user has changed the future. `next` is the first new record.
-    pub fn cut(&mut self, now: Instant, next: EventId) {
-        self.steps.iter_mut().for_each(|step| step.messages.retain(|it| it.sent < next));
+    /// Ends the shot at `now`, because the user has changed the future.
+    pub fn cut(&mut self, now: Instant, first_new_record: EventId) {
+        for step in &mut self.steps {
+            step.messages.retain(|message| message.sent < first_new_record);
+        }
         self.steps.retain(|step| !step.messages.is_empty());
-        self.carriers.retain(|sent| *sent < next);
-        self.timeouts.retain(|it| it.expires <= now);
-        self.reports.retain(|it| it.at <= now);
-        self.followed.arrivals.retain(|it| it.1 <= now);
+        self.carriers.retain(|sent| *sent < first_new_record);
+        self.timeouts.retain(|timeout| timeout.expires <= now);
+        self.reports.retain(|report| report.at <= now);
+        self.followed.arrivals.retain(|(_, at)| *at <= now);
         self.ends = self.ends.min(now);
     }
 }
 
-fn steps(forecast: &Forecast, excerpt: &Thread) -> Vec<Step> {
-    let mut steps: Vec<Step> = Vec::new();
-    let lie = excerpt.equivocation(Instant::ZERO).map(|[first, _]| first);
-    for message in &excerpt.messages {
-        let Some([mut name, _]) = forecast.session.message_name(message.sent) else { continue };
-        if lie.is_some_and(|it| (it.from, it.detail.kind) == (message.from, message.detail.kind)) {
-            let value = forecast.session.carried_name(message.sent);
-            name = with_value(&name, value.as_deref());
-        } else if !message.to.is_node()
-            && !matches!(message.detail.answers(), Some(Outcome::Redirect(_)))
+impl Step {
+    /// Returns whether one of its messages is in flight.
+    pub fn is_under_way(&self, now: Instant) -> bool {
+        self.messages
+            .iter()
+            .any(|message| message.sent_at <= now && message.ends_at.is_none_or(|at| now < at))
+    }
+}
+
+impl Report {
+    fn of(point: &TurningPoint) -> Report {
+        Report { at: point.at, turn: point.kind, nodes: vec![point.node], outcome_sender: None }
+    }
+}
+
+/// Returns the time of the excerpt's first event, but not before `now`. A member is watched at
+/// once.
+fn start_time(topic: Topic, excerpt: &TopicEvents, now: Instant) -> Instant {
+    if matches!(topic, Topic::Member(_)) {
+        return now;
+    }
+    let sends = excerpt.messages.iter().map(|message| message.sent_at);
+    let timer_starts = excerpt.timeouts.iter().map(|timeout| timeout.started);
+    let turning_points = excerpt.turning_points.iter().map(|point| point.at);
+    sends.chain(timer_starts).chain(turning_points).min().unwrap_or(now).max(now)
+}
+
+/// Returns when a shot ends, which is always after `now`. An election, request or instance ends
+/// with its result, and most other topics with their last event.
+fn end_time(forecast: &Forecast, choice: Choice, excerpt: &TopicEvents, now: Instant) -> Instant {
+    let arrivals = excerpt
+        .messages
+        .iter()
+        .map(|message| message.ends_at.unwrap_or(message.sent_at + forecast.hop));
+    let expiries = excerpt.timeouts.iter().map(|timeout| timeout.expires);
+    let last_activity = arrivals.chain(expiries).max();
+    let last_turning_point = excerpt.turning_points.iter().map(|point| point.at).max();
+    let coming_result = last_turning_point.filter(|at| *at > now);
+
+    let end = match (choice.topic, coming_result) {
+        (Topic::Election, Some(_)) => coming_result,
+        (Topic::Member(_), None) => last_activity.map(|at| at + forecast.hops(INTERLUDE_HOPS)),
+        // Messages that are still in flight by then arrive while the user reads the result.
+        (Topic::Request(..) | Topic::Instance(..), Some(_))
+            if choice.interest != Interest::Equivocation =>
         {
-            name = format!("{name} to {}", message.to);
+            coming_result
         }
-        let sending = Sending {
-            sent: message.sent,
-            sent_at: message.sent_at,
-            ends_at: message.ends_at,
-            is_lost: message.is_lost,
-        };
-        let expiries = excerpt.timeouts.iter().map(|it| it.expires);
-        let since = expiries.filter(|at| *at <= message.sent_at).max().unwrap_or_default();
-        match steps.iter_mut().find(|it| it.begins >= since && it.name == name) {
-            Some(step) => step.messages.push(sending),
-            None => steps.push(Step { name, begins: message.sent_at, messages: vec![sending] }),
+        _ => last_activity.max(last_turning_point),
+    };
+    end.filter(|at| *at > now).unwrap_or(now + forecast.hops(IDLE_HOPS))
+}
+
+fn keep_first_per_node(arrivals: &mut Vec<(Address, Instant)>) {
+    arrivals.sort_by_key(|arrival| *arrival);
+    arrivals.dedup_by_key(|(node, _)| *node);
+}
+
+/// Groups the messages by name. Each timeout starts new groups.
+fn steps(session: &Session, excerpt: &TopicEvents) -> Vec<Step> {
+    let equivocation = excerpt.equivocation(Instant::ZERO).map(|[first, _]| first);
+    let mut steps: Vec<Step> = Vec::new();
+    for message in &excerpt.messages {
+        let Some(name) = step_name(session, message, equivocation) else { continue };
+        let Message { id, sent_at, ends_at, is_lost, .. } = *message;
+        let entry = StepMessage { sent: id, sent_at, ends_at, is_lost };
+
+        let expiries = excerpt.timeouts.iter().map(|timeout| timeout.expires);
+        let last_expiry = expiries.filter(|at| *at <= sent_at).max().unwrap_or_default();
+        match steps.iter_mut().find(|step| step.begins >= last_expiry && step.name == name) {
+            Some(step) => step.messages.push(entry),
+            None => steps.push(Step { name, begins: sent_at, messages: vec![entry] }),
         }
     }
     steps
 }
 
-fn reports(topic: Topic, excerpt: &Thread) -> Vec<Report> {
-    let single =
-        |it: &Effect| Report { at: it.at, turn: it.turn, who: vec![it.who], told_by: None };
+/// Names a message. The name includes the value if the message has the sender and kind of the
+/// `equivocation`, and the client if it is a response.
+fn step_name(
+    session: &Session,
+    message: &Message,
+    equivocation: Option<&Message>,
+) -> Option<String> {
+    let name = session.message_name(message.id)?.full;
+    let is_equivocation = equivocation.is_some_and(|first| {
+        first.from == message.from && first.detail.kind == message.detail.kind
+    });
+    if is_equivocation {
+        return Some(with_value(&name, session.carried_name(message.id).as_deref()));
+    }
+
+    let is_redirect = matches!(message.detail.answers(), Some(Outcome::Redirect(_)));
+    if message.to.is_node() || is_redirect {
+        return Some(name);
+    }
+    Some(format!("{name} to {}", message.to))
+}
+
+/// Reports the first timeout, any equivocation, and the result. For a member of a failure detector,
+/// reports the first turning point of each kind instead.
+fn reports(topic: Topic, excerpt: &TopicEvents) -> Vec<Report> {
     let mut reports: Vec<Report> = Vec::new();
-    if let Topic::Member(_) = topic {
-        for effect in &excerpt.effects {
-            if reports.iter().all(|it| it.turn != effect.turn) {
-                reports.push(single(effect));
+    if matches!(topic, Topic::Member(_)) {
+        for point in &excerpt.turning_points {
+            if reports.iter().all(|report| report.turn != point.kind) {
+                reports.push(Report::of(point));
             }
         }
         return reports;
     }
-    if let Some(it) = excerpt.timeouts.first() {
-        let turn = Turn::TimesOut(it.timer);
-        reports.push(Report { at: it.expires, turn, who: vec![it.node], told_by: None });
+
+    if let Some(timeout) = excerpt.timeouts.first() {
+        let turn = TurningPointKind::TimesOut(timeout.timer);
+        reports.push(Report {
+            at: timeout.expires,
+            turn,
+            nodes: vec![timeout.node],
+            outcome_sender: None,
+        });
     }
-    reports.extend(excerpt.effects.iter().filter(|it| it.turn == Turn::Equivocates).map(single));
-    if let Some(last) = excerpt.effects.last().filter(|it| it.turn != Turn::Equivocates) {
-        let alike = excerpt.effects.iter().filter(|it| it.turn == last.turn);
-        let all: BTreeSet<Address> = alike.clone().map(|it| it.who).collect();
-        // The sender is news if it decided earlier, or if another node's timeout was reported.
-        let is_news = |sender: &Address| {
-            !all.contains(sender) || excerpt.timeouts.first().is_some_and(|it| it.node != *sender)
-        };
-        let told_by = alike.clone().find_map(|it| it.told_by).filter(is_news);
-        let who = told_by.map_or(all, |sender| reached_from(sender, alike));
-        reports.push(Report { who: who.into_iter().collect(), told_by, ..single(last) });
+    let equivocations =
+        excerpt.turning_points.iter().filter(|point| point.kind == TurningPointKind::Equivocates);
+    reports.extend(equivocations.map(Report::of));
+    if let Some(last) = excerpt.turning_points.last()
+        && last.kind != TurningPointKind::Equivocates
+    {
+        reports.push(result_report(excerpt, last));
     }
-    reports.order_by_key(|it| it.at);
+    reports.sort_by_key(|report| report.at);
     reports
 }
 
-/// Returns the nodes that learn an outcome from `sender`, directly or through each other.
-fn reached_from<'a>(
-    sender: Address,
-    effects: impl Iterator<Item = &'a Effect>,
-) -> BTreeSet<Address> {
-    let mut reached = BTreeSet::new();
-    for effect in effects {
-        if effect.told_by.is_some_and(|it| it == sender || reached.contains(&it)) {
-            reached.insert(effect.who);
+/// Reports the `last` turning point, with the other nodes that have come to the same result.
+fn result_report(excerpt: &TopicEvents, last: &TurningPoint) -> Report {
+    let mut results = excerpt.turning_points.clone();
+    results.retain(|point| point.kind == last.kind);
+    let all_nodes: BTreeSet<Address> = results.iter().map(|result| result.node).collect();
+
+    // The sender is worth naming if it decided earlier, or if another node's timeout was reported.
+    let is_worth_naming = |sender: &Address| {
+        !all_nodes.contains(sender)
+            || excerpt.timeouts.first().is_some_and(|timeout| timeout.node != *sender)
+    };
+    let sender = results.iter().find_map(|result| result.outcome_sender).filter(is_worth_naming);
+    let nodes = match sender {
+        Some(sender) => informed_by(sender, &results),
+        None => all_nodes,
+    };
+    Report {
+        at: last.at,
+        turn: last.kind,
+        nodes: nodes.into_iter().collect(),
+        outcome_sender: sender,
+    }
+}
+
+/// Returns the nodes that learn an outcome from `source`, directly or through each other.
+fn informed_by(source: Address, results: &[TurningPoint]) -> BTreeSet<Address> {
+    let mut informed = BTreeSet::new();
+    for result in results {
+        if let Some(sender) = result.outcome_sender
+            && (sender == source || informed.contains(&sender))
+        {
+            informed.insert(result.node);
         }
     }
-    reached
+    informed
 }

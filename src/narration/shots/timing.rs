@@ -1,193 +1,280 @@
-//! Gives each part of a shot its real time: much to messages and timeouts, and little to the rest.
+//! Sets the playback speed of a shot, which shows one topic such as a request or an election.
 //!
-//! All real times are in microseconds.
+//! The shot's simulated time is split into *segments*, and each segment gets a real duration: a long
+//! one while a message is in flight or a timer runs, and a short one otherwise. Real times are in
+//! microseconds. A *hop* is the longest that a message usually takes. *News* is a gossip update or a
+//! suspicion, which spreads over many rounds.
+//!
+//! There are two ways to plan. `within` fits an ordinary shot into a time limit. `with_stops` is
+//! for the walkthrough of a fault, which has to reach each of its key events at a given real time.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
+
+use itertools::Itertools;
 
 use super::Topic;
-use super::forecast::{Forecast, Thread, Turn};
+use super::forecast::{Forecast, TopicEvents, TurningPointKind};
 use crate::sim::{Instant, Span};
 
-/// The time in which the slowest usual message crosses the stage.
+/// The real time of one hop.
 pub(crate) const HOP_US: u64 = 1_300_000;
 /// The least time for each kind of message. A quorum is reached by the fastest messages.
 const STEP_US: u64 = 800_000;
-/// The most time for a period in which nothing of the topic happens, and for a long one.
+/// The most time for a period in which nothing of the topic happens.
 const PAUSE_US: u64 = 300_000;
+/// The same for a period of more than `LONG_PAUSE_HOPS`.
 const LONG_PAUSE_US: u64 = 900_000;
 const LONG_PAUSE_HOPS: u64 = 15;
-/// The time in which a shot's first timeout runs out, and each later one.
+/// The time in which a shot's first timer runs out, and each later one.
 const FIRST_WAIT_US: u64 = 2_200_000;
 const LATER_WAIT_US: u64 = 1_000_000;
 /// The time from an election's first timeout to its result.
 const ELECTION_US: u64 = 4_000_000;
-/// The least and the most time from any other timeout to the end of its shot, and for a lie.
-const RECOVERY_US: (u64, u64) = (4_000_000, 5_500_000);
+/// The time from any other timeout to the end of its shot, and for an equivocation or a violation.
+const RECOVERY_MIN_US: u64 = 4_000_000;
+const RECOVERY_MAX_US: u64 = 5_500_000;
 /// News spreads this many times slower than real time.
 pub(crate) const SPREAD_SLOWDOWN: u64 = 5;
 /// The most time for a silence before the first node concludes something, and for a later one.
 const FIRST_SILENCE_US: u64 = 3_000_000;
 const LATER_SILENCE_US: u64 = 1_500_000;
-/// The end of the first silence is a leg of its own, in which suspicion can be seen to rise.
-const RISE: Span = Span::millis(600);
-
-/// A period that plays at one speed.
-#[derive(Clone, Copy, Debug)]
-struct Leg {
-    from: Instant,
-    to: Instant,
-    real_us: u64,
-}
+/// The end of the first silence is a segment of its own, in which suspicion can be seen to rise.
+const SUSPICION_RISE: Span = Span::millis(600);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timing {
-    legs: Vec<Leg>,
+    segments: Vec<Segment>,
     /// Whether it plays faster than it should, for lack of time.
     pub is_squeezed: bool,
 }
 
-fn total(legs: &[Leg]) -> u64 {
-    legs.iter().map(|it| it.real_us).sum()
+/// A period that plays at one speed.
+#[derive(Clone, Copy, Debug)]
+struct Segment {
+    start: Instant,
+    end: Instant,
+    real_us: u64,
 }
 
-/// Scales the legs so that they take between `least` and `most` together.
-fn fit(legs: &mut [Leg], (least, most): (u64, u64)) {
-    let total = total(legs).max(1);
-    for leg in legs {
-        leg.real_us = (leg.real_us * total.clamp(least, most) / total).max(1);
-    }
+/// A simulated time, and the real time in which playback gets there from the previous stop.
+pub(super) struct Stop {
+    pub at: Instant,
+    pub real_us: u64,
+}
+
+/// The inputs from which a `Timing` is planned.
+pub(super) struct TimingPlanner<'a> {
+    pub forecast: &'a Forecast,
+    pub topic: Topic,
+    /// The events that the shot shows.
+    pub excerpt: &'a TopicEvents,
+    /// Where playback starts. The topic itself `begins` then or later.
+    pub now: Instant,
+    pub begins: Instant,
+    pub ends: Instant,
 }
 
 impl Timing {
-    pub(super) fn of(
-        forecast: &Forecast,
-        (topic, excerpt): (Topic, &Thread),
-        [now, begins, ends]: [Instant; 3],
-        most_us: u64,
-    ) -> Timing {
-        let legs = Timing::legs(forecast, (topic, excerpt), [now, begins, ends], &[]);
-        Timing::stretched(legs, (topic, excerpt), begins, most_us)
-    }
-
-    /// Reaches each of the `stops` in the real time that is given with it.
-    pub(super) fn with_stops(
-        forecast: &Forecast,
-        shown: (Topic, &Thread),
-        now: Instant,
-        stops: &[(Instant, u64)],
-    ) -> Timing {
-        let times: Vec<Instant> = stops.iter().map(|it| it.0).collect();
-        let ends = times.last().copied().unwrap_or(now);
-        let (mut legs, mut first) = (Timing::legs(forecast, shown, [now, now, ends], &times), 0);
-        for &(at, real_us) in stops {
-            let end = legs.partition_point(|it| it.to <= at);
-            fit(&mut legs[first..end], (real_us, real_us));
-            first = end;
-        }
-        Timing { legs, is_squeezed: false }
-    }
-
-    /// Splits a shot wherever its speed may change, and gives each leg its usual time.
-    fn legs(
-        forecast: &Forecast,
-        (topic, excerpt): (Topic, &Thread),
-        [now, begins, ends]: [Instant; 3],
-        stops: &[Instant],
-    ) -> Vec<Leg> {
-        let is_news = topic.is_news();
-        let flights = excerpt.messages.iter().map(|it| {
-            // News spreads while a probe is still queued at a paused node.
-            let limit = if is_news { it.sent_at + forecast.hop } else { ends };
-            [it.sent_at, it.ends_at.unwrap_or(ends).min(limit)]
-        });
-        let waits = excerpt.timeouts.iter().map(|it| [it.started.max(now), it.expires]);
-        let mut cuts: Vec<Instant> = flights.clone().chain(waits.clone()).flatten().collect();
-        let last_message = cuts.iter().copied().max().unwrap_or(begins);
-
-        cuts.extend(excerpt.effects.iter().filter(|_| is_news).map(|it| it.at));
-        let rise = excerpt.effects.first().map(|it| Instant(it.at.0.saturating_sub(RISE.0)));
-        cuts.extend(rise.filter(|at| is_news && *at > last_message));
-        cuts.extend([now, begins, ends].iter().chain(stops));
-        cuts.retain(|at| (now..=ends).contains(at));
-        cuts.sort_unstable();
-        cuts.dedup();
-
-        let (mut departures, mut busy_until) = (flights.peekable(), Instant::ZERO);
-        let leg = |pair: &[Instant]| {
-            let (from, to, span) = (pair[0], pair[1], pair[1].since(pair[0]));
-            while let Some([_, end]) = departures.next_if(|[start, _]| *start <= from) {
-                busy_until = busy_until.max(end);
-            }
-            let wait =
-                waits.clone().enumerate().find(|(_, [start, end])| *start <= from && to <= *end);
-            let most = match wait {
-                Some((index, [start, end])) if busy_until < to || span > forecast.hop => {
-                    let whole = if index == 0 && !is_news { FIRST_WAIT_US } else { LATER_WAIT_US };
-                    whole * span.0 / end.since(start).0
-                }
-                _ if busy_until >= to => HOP_US,
-                _ if is_news && from >= last_message => {
-                    let is_first = excerpt.effects.first().is_some_and(|it| to <= it.at);
-                    (span.0 * SPREAD_SLOWDOWN).min(if is_first {
-                        FIRST_SILENCE_US
-                    } else {
-                        LATER_SILENCE_US
-                    })
-                }
-                _ if span > forecast.hops(LONG_PAUSE_HOPS) => LONG_PAUSE_US,
-                _ => PAUSE_US,
-            };
-            // A grid is wider than the room between cards.
-            let hop_us = if is_news { HOP_US * 3 / 2 } else { HOP_US };
-            Leg { from, to, real_us: (span.0 * hop_us / forecast.hop.0).min(most).max(1) }
-        };
-        let mut legs: Vec<Leg> = cuts.windows(2).map(leg).collect();
-        for lie in excerpt.equivocation(now).into_iter().flatten() {
-            let [first, end] = [lie.sent_at, lie.ends_at.unwrap_or(ends)]
-                .map(|at| legs.partition_point(|it| it.from < at));
-            fit(&mut legs[first..end.max(first)], (HOP_US, u64::MAX));
-        }
-        legs
-    }
-
-    /// Stretches the part that decides, and then squeezes the whole into `most_us`.
-    fn stretched(
-        mut legs: Vec<Leg>,
-        (topic, excerpt): (Topic, &Thread),
-        begins: Instant,
-        most_us: u64,
-    ) -> Timing {
-        let expiry = excerpt.timeouts.first().map(|it| it.expires);
-        let place = legs.partition_point(|it| it.from < expiry.unwrap_or(begins));
-        let (before, after) = legs.split_at_mut(place);
-        if topic == Topic::Election && !excerpt.effects.is_empty() {
-            fit(after, (ELECTION_US, ELECTION_US));
-            fit(before, (0, most_us.saturating_sub(ELECTION_US).max(FIRST_WAIT_US)));
-            return Timing { legs, is_squeezed: false };
-        }
-        let later = excerpt.messages.iter().filter(|it| it.sent_at >= expiry.unwrap_or(begins));
-        let kinds: BTreeSet<&str> = later.map(|it| it.detail.kind.name).collect();
-        let is_grave =
-            excerpt.effects.iter().any(|it| matches!(it.turn, Turn::Equivocates | Turn::Violates));
-        if !topic.is_news() && !kinds.is_empty() {
-            let usual = (kinds.len() as u64 * STEP_US, u64::MAX);
-            fit(after, if expiry.is_some() || is_grave { RECOVERY_US } else { usual });
-        }
-        let is_squeezed = total(&legs) > most_us;
-        fit(&mut legs, (0, most_us));
-        Timing { legs, is_squeezed }
-    }
-
     /// Returns the time that is reached by playing for `real_us` from `now`, up to the end.
     pub fn advance(&self, mut now: Instant, mut real_us: u64) -> Instant {
-        for leg in &self.legs[self.legs.partition_point(|it| it.to <= now)..] {
-            let length = leg.to.since(leg.from).0;
-            let needed = leg.to.since(now).0 * leg.real_us / length;
-            if needed >= real_us {
-                return leg.to.min(now + Span((real_us * length).div_ceil(leg.real_us)));
+        let current = self.segments.partition_point(|segment| segment.end <= now);
+        for segment in &self.segments[current..] {
+            // Within a segment, simulated time is proportional to real time.
+            let length = segment.end.since(segment.start).0;
+            let remaining_us = segment.end.since(now).0 * segment.real_us / length;
+            if remaining_us >= real_us {
+                let played = Span((real_us * length).div_ceil(segment.real_us));
+                return segment.end.min(now + played);
             }
-            (now, real_us) = (leg.to, real_us - needed);
+            now = segment.end;
+            real_us -= remaining_us;
         }
         now
+    }
+}
+
+impl TimingPlanner<'_> {
+    /// Slows down the decisive part, which starts at the first timeout if there is one. Then speeds
+    /// up the whole shot to fit into `max_us`, unless it shows a successful election.
+    pub fn within(&self, max_us: u64) -> Timing {
+        let mut segments = self.segments(&[]);
+        let first_expiry = self.excerpt.timeouts.first().map(|timeout| timeout.expires);
+        let decisive_start = first_expiry.unwrap_or(self.begins);
+        let split = segments.partition_point(|segment| segment.start < decisive_start);
+        let (lead_in, decisive) = segments.split_at_mut(split);
+
+        // A won election always gets its full time. Only the wait before it is shortened.
+        if self.topic == Topic::Election && !self.excerpt.turning_points.is_empty() {
+            scale_to_fit(decisive, ELECTION_US, ELECTION_US);
+            scale_to_fit(lead_in, 0, max_us.saturating_sub(ELECTION_US).max(FIRST_WAIT_US));
+            return Timing { segments, is_squeezed: false };
+        }
+
+        // Stretch the decisive part, so that its messages can be followed. News keeps its usual
+        // pace.
+        let message_kinds = self.message_kinds_since(decisive_start);
+        if !self.topic.is_gossiped() && message_kinds > 0 {
+            if first_expiry.is_some() || self.has_equivocation_or_violation() {
+                scale_to_fit(decisive, RECOVERY_MIN_US, RECOVERY_MAX_US);
+            } else {
+                scale_to_fit(decisive, message_kinds * STEP_US, u64::MAX);
+            }
+        }
+
+        let is_squeezed = total_us(&segments) > max_us;
+        scale_to_fit(&mut segments, 0, max_us);
+        Timing { segments, is_squeezed }
+    }
+
+    /// Reaches each of the `stops` in exactly its real time.
+    pub fn with_stops(&self, stops: &[Stop]) -> Timing {
+        let mut segments = self.segments(stops);
+        let mut first = 0;
+        for stop in stops {
+            let end = segments.partition_point(|segment| segment.end <= stop.at);
+            scale_to_fit(&mut segments[first..end], stop.real_us, stop.real_us);
+            first = end;
+        }
+        Timing { segments, is_squeezed: false }
+    }
+
+    /// Splits the shot wherever its speed may change, and gives each segment its usual real time.
+    fn segments(&self, stops: &[Stop]) -> Vec<Segment> {
+        let flights = self.flights();
+        let mut boundaries = Vec::new();
+        for period in flights.iter().cloned().chain(self.waits()) {
+            boundaries.extend([period.start, period.end]);
+        }
+        let last_activity = boundaries.iter().copied().max().unwrap_or(self.begins);
+        if self.topic.is_gossiped() {
+            boundaries.extend(self.news_boundaries(last_activity));
+        }
+        boundaries.extend([self.now, self.begins, self.ends]);
+        boundaries.extend(stops.iter().map(|stop| stop.at));
+        boundaries.retain(|at| (self.now..=self.ends).contains(at));
+        boundaries.sort_unstable();
+        boundaries.dedup();
+
+        // News is drawn on a grid of nodes, across which a message travels further.
+        let hop_us = if self.topic.is_gossiped() { HOP_US * 3 / 2 } else { HOP_US };
+        let mut unsent = flights.into_iter().peekable();
+        let mut in_flight_until = Instant::ZERO;
+        let mut segments = Vec::new();
+        for (start, end) in boundaries.into_iter().tuple_windows() {
+            while let Some(flight) = unsent.next_if(|flight| flight.start <= start) {
+                in_flight_until = in_flight_until.max(flight.end);
+            }
+            let has_message = in_flight_until >= end;
+            let max_us = self.max_real_us(start, end, has_message, last_activity);
+            // Play one hop of simulated time in `hop_us`, unless that would exceed the limit.
+            let slow_motion_us = end.since(start).0 * hop_us / self.forecast.hop.0;
+            segments.push(Segment { start, end, real_us: slow_motion_us.min(max_us).max(1) });
+        }
+
+        self.slow_down_equivocation(&mut segments);
+        segments
+    }
+
+    /// Lists the period in which each message is in flight, in the order of sending.
+    fn flights(&self) -> Vec<Range<Instant>> {
+        let mut flights = Vec::new();
+        for message in &self.excerpt.messages {
+            // News spreads while a probe is still queued at a paused node.
+            let limit = if self.topic.is_gossiped() {
+                message.sent_at + self.forecast.hop
+            } else {
+                self.ends
+            };
+            flights.push(message.sent_at..message.ends_at.unwrap_or(self.ends).min(limit));
+        }
+        flights
+    }
+
+    /// Lists the period for which each timer has yet to run.
+    fn waits(&self) -> impl Iterator<Item = Range<Instant>> {
+        self.excerpt.timeouts.iter().map(|timeout| timeout.started.max(self.now)..timeout.expires)
+    }
+
+    /// Lists the times at which news reaches a node, and at which suspicion starts to rise.
+    fn news_boundaries(&self, last_activity: Instant) -> Vec<Instant> {
+        let mut times = self.excerpt.turning_points.iter().map(|point| point.at).collect_vec();
+        if let Some(first) = times.first() {
+            let rise_start = Instant(first.0.saturating_sub(SUSPICION_RISE.0));
+            if rise_start > last_activity {
+                times.push(rise_start);
+            }
+        }
+        times
+    }
+
+    /// Returns the most real time for a segment. `has_message` is whether a message is in flight
+    /// throughout, and `last_activity` is when the shot's last message or timer ends.
+    fn max_real_us(
+        &self,
+        start: Instant,
+        end: Instant,
+        has_message: bool,
+        last_activity: Instant,
+    ) -> u64 {
+        let length = end.since(start);
+        let is_news = self.topic.is_gossiped();
+        // While a timer runs, the segment gets its share of the real time for the whole wait. A
+        // message in flight takes precedence, unless the segment is longer than a hop.
+        if let Some((index, wait)) =
+            self.waits().find_position(|wait| wait.start <= start && end <= wait.end)
+            && (!has_message || length > self.forecast.hop)
+        {
+            let wait_us = if index == 0 && !is_news { FIRST_WAIT_US } else { LATER_WAIT_US };
+            return wait_us * length.0 / wait.end.since(wait.start).0;
+        }
+        if has_message {
+            return HOP_US;
+        }
+        // After the last message or timer, only the spread of the news is left to watch.
+        if is_news && start >= last_activity {
+            let is_first = self.excerpt.turning_points.first().is_some_and(|first| end <= first.at);
+            let silence_us = if is_first { FIRST_SILENCE_US } else { LATER_SILENCE_US };
+            return (length.0 * SPREAD_SLOWDOWN).min(silence_us);
+        }
+        if length > self.forecast.hops(LONG_PAUSE_HOPS) { LONG_PAUSE_US } else { PAUSE_US }
+    }
+
+    /// Gives each of two conflicting messages at least the real time of a whole hop.
+    fn slow_down_equivocation(&self, segments: &mut [Segment]) {
+        let Some(conflicting) = self.excerpt.equivocation(self.now) else { return };
+        for message in conflicting {
+            let arrival = message.ends_at.unwrap_or(self.ends);
+            let first = segments.partition_point(|segment| segment.start < message.sent_at);
+            let end = segments.partition_point(|segment| segment.start < arrival).max(first);
+            scale_to_fit(&mut segments[first..end], HOP_US, u64::MAX);
+        }
+    }
+
+    /// Counts the different kinds of message that are sent from `start` on.
+    fn message_kinds_since(&self, start: Instant) -> u64 {
+        let later = self.excerpt.messages.iter().filter(|message| message.sent_at >= start);
+        let kinds: BTreeSet<&str> = later.map(|message| message.detail.kind.name).collect();
+        kinds.len() as u64
+    }
+
+    fn has_equivocation_or_violation(&self) -> bool {
+        let mut points = self.excerpt.turning_points.iter();
+        points.any(|point| {
+            matches!(point.kind, TurningPointKind::Equivocates | TurningPointKind::Violates)
+        })
+    }
+}
+
+fn total_us(segments: &[Segment]) -> u64 {
+    segments.iter().map(|segment| segment.real_us).sum()
+}
+
+/// Scales the segments so that together they take between `min_us` and `max_us`.
+fn scale_to_fit(segments: &mut [Segment], min_us: u64, max_us: u64) {
+    let current_us = total_us(segments).max(1);
+    let target_us = current_us.clamp(min_us, max_us);
+    for segment in segments {
+        segment.real_us = (segment.real_us * target_us / current_us).max(1);
     }
 }

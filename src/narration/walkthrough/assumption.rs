@@ -10,15 +10,19 @@ use crate::sim::CrashDurability;
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) enum Assumption {
+    /// No node is Byzantine.
     NoLies,
     /// Fewer than a third of the nodes are Byzantine.
     FewLies,
+    /// Data is not corrupted.
     IntactData,
+    /// A disk keeps what it has acknowledged.
     DurableDisks,
     /// Every message between running nodes arrives within a known time.
     Synchrony,
     /// A running member can refute a suspicion in time.
     Refutation,
+    /// The clocks are correct.
     Clocks,
     /// The participants hear from the coordinator after they have voted.
     Coordinator,
@@ -26,7 +30,7 @@ pub(crate) enum Assumption {
     Quorum,
 }
 
-/// An assumption as `assets/lab-experiments.ron` has it.
+/// An assumption as it is written in `assets/lab-experiments.ron`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Assumed {
@@ -39,20 +43,26 @@ pub(crate) struct Assumed {
 impl Assumed {
     /// Returns whether an active fault or the latest one has broken the assumption.
     pub(super) fn is_broken(&self, run: &Assessment<'_>) -> bool {
-        let active = run.faults.iter().filter(|fault| fault.healed.is_none());
-        let mut acting = active.chain(run.fault()).filter(|fault| fault.activated.is_some());
-        if !acting.any(|fault| self.that.is_broken_by(run, fault)) {
+        let unhealed = run.faults.iter().filter(|fault| fault.healed.is_none());
+        let is_broken = unhealed
+            .chain(run.fault())
+            .any(|fault| fault.activated.is_some() && self.that.is_broken_by(run, fault));
+        if !is_broken {
             return false;
         }
+        // The assumption does not count if the switch that makes it unnecessary is on.
         let Some(switch) = &self.unless else { return true };
         !run.session.scene().switches.contains(&(switch.as_str(), true))
     }
 }
 
 impl Assumption {
+    /// Returns whether a fault is of a kind that breaks the assumption. `FewLies` and `Quorum`
+    /// depend on all faults together, so they look at the run instead.
     pub(super) fn is_broken_by(self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
         use FaultEffect as E;
         let spec = fault.fault.spec.inner();
+        // Whether the fault drops or delays messages, directly or by a change of configuration.
         let hinders_messages = matches!(spec, FaultSpec::Config { change: Change::DropPeers, .. })
             || matches!(
                 fault.effect,
@@ -60,14 +70,7 @@ impl Assumption {
             );
         match self {
             Assumption::NoLies => fault.is_byzantine(),
-            Assumption::FewLies => {
-                let lies = run
-                    .faults
-                    .iter()
-                    .filter(|other| other.healed.is_none() && other.is_byzantine());
-                let liars = distinct(lies.flat_map(|lie| lie.targets.iter().copied()));
-                3 * liars.len() >= run.cluster.desired
-            }
+            Assumption::FewLies => 3 * byzantine_node_count(run) >= run.cluster.desired,
             Assumption::IntactData => fault.effect == E::CorruptData && !fault.is_gray(),
             Assumption::DurableDisks => {
                 fault.effect == E::UnsyncedWrites
@@ -89,4 +92,9 @@ impl Assumption {
             Assumption::Quorum => run.cluster.voting.as_ref().is_some_and(Voting::is_lost),
         }
     }
+}
+
+fn byzantine_node_count(run: &Assessment<'_>) -> usize {
+    let faults = run.faults.iter().filter(|fault| fault.healed.is_none() && fault.is_byzantine());
+    distinct(faults.flat_map(|fault| fault.targets.iter().copied())).len()
 }

@@ -1,6 +1,10 @@
 //! The requests, messages and values that the sentence about a violation names.
 //!
-//! They are in the past by the time that it is read, so the picture cannot take them from the nodes.
+//! For a stale read, those are the read and the earlier write that it misses. They are over by the
+//! time that the user reads the sentence, so the diagram takes them from the trace.
+//!
+//! A *finding* is a property checker's report of the violation. Its *evidence* is the trace records
+//! that show it.
 
 use crate::lab::Session;
 use crate::lab::assessment::properties;
@@ -37,13 +41,14 @@ pub(crate) struct Served {
 }
 
 /// Returns the message that a node or client was handling in a record.
-fn handled(session: &Session, record: EventId) -> Option<MessagePath> {
+fn handled_message(session: &Session, record: EventId) -> Option<MessagePath> {
     let arrival = topics::trigger(session, record)?;
     pair_sends_and_deliveries::read([arrival].into_iter(), |id| session.record(id)).pop()
 }
 
 impl Served {
-    /// Returns `None` for a delete, which has no value to show.
+    /// Reads the record in which a request ends. Returns `None` for a delete,
+    /// which has no value to show.
     fn of(session: &Session, end: &Record) -> Option<Served> {
         let EventKind::Client(ClientReport::Returned { op, .. }) = end.what else { return None };
         if matches!(op, Op::Write { value: DELETED, .. }) {
@@ -53,12 +58,13 @@ impl Served {
             request: finding_facts::request(end)?,
             is_write: matches!(op, Op::Write { .. }),
             value: finding_facts::value(end),
-            response: handled(session, end.id)?,
+            response: handled_message(session, end.id)?,
         })
     }
 
     pub const fn client(&self) -> Address {
-        self.request.0
+        let (client, _serial) = self.request;
+        client
     }
 
     pub const fn server(&self) -> Address {
@@ -67,18 +73,19 @@ impl Served {
 }
 
 impl Citation {
-    /// Returns `None` for another kind of finding, or if the trace has forgotten its evidence.
+    /// Returns `None` for another kind of finding, or if its evidence has been evicted.
     pub fn of(session: &Session, finding: &Finding) -> Option<Citation> {
         let evidence = session.evidence(finding);
         if properties::is_bad_read(finding) {
             Citation::of_bad_read(session, &evidence)
         } else if properties::is(finding, &[&durable::KIND]) {
+            // The first record of the evidence is the one in which the client's write succeeds.
             let ack = *evidence.records.first()?;
             let slot = findings::log_index_of(session, ack.id)?;
             Some(Citation::LostWrite { write: Served::of(session, ack)?, slot })
         } else if properties::is(finding, &[&stale_write::KIND]) {
             let ProtocolEvent::Stored { epoch } = *evidence.protocol_event()? else { return None };
-            Some(Citation::StaleWrite { message: handled(session, finding.event)?, epoch })
+            Some(Citation::StaleWrite { message: handled_message(session, finding.event)?, epoch })
         } else {
             None
         }
@@ -93,7 +100,7 @@ impl Citation {
         })
     }
 
-    /// Returns the message with which the violation has come about.
+    /// Returns the message that completes the violation.
     pub const fn message(&self) -> Option<MessagePath> {
         match self {
             Citation::StaleWrite { message, .. } => Some(*message),

@@ -1,8 +1,15 @@
-//! What has kept a fault from doing more harm: a mechanism that one of the steps shows at work.
+//! The mechanism that has contained a fault, such as failover or a retry.
+//!
+//! A mechanism counts only if one of the *steps*, the key events of the fault's walkthrough, shows it
+//! at work.
+//!
+//! `Containment::of` first rules out the runs in which the fault was not contained. It then takes
+//! the last step that shows a mechanism directly, such as an election. Failing that, it asks why
+//! the last step's request succeeded.
 
 use super::{Fact, KeyEvent, Outcome, Verdict};
 use crate::lab::assessment::{Assessment, Evidence};
-use crate::sim::{Address, DecisionKind as D, EventKind, ProtocolEvent};
+use crate::sim::{Address, DecisionKind, EventKind, ProtocolEvent};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Containment {
@@ -18,53 +25,63 @@ pub(crate) enum Mechanism {
     Quorum {
         without: Vec<Address>,
     },
+    /// A read's quorum overlaps that of the write.
     Overlap,
     MatchingVotes {
         needed: usize,
     },
+    /// A Byzantine general is outvoted by the orders that the others relay.
     MajorityOfOrders,
     /// A receiver has rejected a message, by this mechanism of the catalogue.
     Check(&'static str),
+    /// A new Paxos ballot adopts the value on disk.
     StoredValue,
+    /// A participant's vote survives a crash.
     LoggedVote,
+    /// The participants end a transaction without the coordinator.
     Termination,
     Deduplication,
     Retry,
     /// A retry has been served without the faulty nodes.
     OtherReplica,
     CatchUp,
+    /// Gossip takes many paths.
     RandomPeers,
+    /// A suspected member proves in time that it is alive.
     Refutation,
 }
 
 impl Containment {
-    /// Returns `None` if no step shows a mechanism, or if the run belies it.
+    /// Returns `None` if no step shows a mechanism, or if the run's outcome contradicts it.
     pub fn of(run: &Assessment<'_>, steps: &[KeyEvent]) -> Option<Containment> {
-        // The steps of a repair show how the harm has ended, and not what has limited it. Beside
-        // another fault, a mechanism may have acted without helping.
-        let is_repair = run.occasion.as_ref().is_some_and(|occasion| occasion.is_repair);
-        if is_repair || run.has_rival(run.fault()?) {
+        // The steps of a repair show how the harm has ended, and not what has limited it. With
+        // a concurrent fault, a mechanism may have acted without helping.
+        let is_repair = run.latest_change.as_ref().is_some_and(|occasion| occasion.is_repair);
+        if is_repair || run.has_concurrent_fault(run.fault()?) {
             return None;
         }
+
         let has_failed = steps.iter().any(|step| {
             matches!(
                 step.fact,
-                Fact::GivesUp { .. } | Fact::Rejected | Fact::Decision(D::AppliesAgain)
+                Fact::GivesUp { .. } | Fact::Rejected | Fact::Decision(DecisionKind::AppliesAgain)
             )
         });
         let outcome = Verdict::of(run, None)?.outcome;
-        let is_belied = matches!(
+        let is_uncontained = matches!(
             outcome,
             Outcome::Unsafe(_) | Outcome::Stopped | Outcome::Blocked | Outcome::Stalled
         );
-        if has_failed || is_belied {
+        if has_failed || is_uncontained {
             return None;
         }
+
         for step in steps.iter().rev() {
-            if let Some(by) = shown_by(run, step) {
-                return Some(Containment { by, evidence: step.evidence });
+            if let Some(mechanism) = mechanism_in_step(run, step) {
+                return Some(Containment { by: mechanism, evidence: step.evidence });
             }
         }
+
         // One request that was served says little if others were not.
         let counts = run.current.requests.counts;
         if counts.failed() + counts.wrong_reads > 0 || outcome == Outcome::Degraded {
@@ -72,11 +89,12 @@ impl Containment {
         }
         let last = steps.last()?;
         let is_retried = steps.iter().any(|step| step.fact == Fact::Retries);
-        Some(Containment { by: shown_by_success(run, last, is_retried)?, evidence: last.evidence })
+        let mechanism = mechanism_behind_success(run, last, is_retried)?;
+        Some(Containment { by: mechanism, evidence: last.evidence })
     }
 }
 
-fn shown_by(run: &Assessment<'_>, step: &KeyEvent) -> Option<Mechanism> {
+fn mechanism_in_step(run: &Assessment<'_>, step: &KeyEvent) -> Option<Mechanism> {
     use Fact as F;
     Some(match step.fact {
         F::Elected { .. } | F::RecoversLog { .. } | F::StartsView { .. } | F::GetsLease { .. } => {
@@ -88,7 +106,7 @@ fn shown_by(run: &Assessment<'_>, step: &KeyEvent) -> Option<Mechanism> {
             Mechanism::MatchingVotes { needed: run.cluster.voting.as_ref()?.needed }
         }
         F::CountsOrders { .. } => Mechanism::MajorityOfOrders,
-        F::SeesThrough { .. } => match run.session.record(step.record())?.what {
+        F::RejectsFalseMessage { .. } => match run.session.record(step.record())?.what {
             EventKind::Noted(ProtocolEvent::Contained { by, .. }) => Mechanism::Check(by),
             _ => return None,
         },
@@ -97,7 +115,7 @@ fn shown_by(run: &Assessment<'_>, step: &KeyEvent) -> Option<Mechanism> {
         F::Unlock { .. } => Mechanism::Termination,
         F::RecognisesDuplicate => Mechanism::Deduplication,
         // Catching up does nothing for the requests that have suffered before.
-        F::MakesUp { .. } if run.failure().is_none() => Mechanism::CatchUp,
+        F::HasCaughtUp { .. } if run.failure().is_none() => Mechanism::CatchUp,
         F::ReachesAll { .. } => Mechanism::RandomPeers,
         F::Cleared { .. } => Mechanism::Refutation,
         _ => return None,
@@ -105,13 +123,18 @@ fn shown_by(run: &Assessment<'_>, step: &KeyEvent) -> Option<Mechanism> {
 }
 
 /// Returns why a request or an instance of agreement has succeeded, if its last step shows that.
-fn shown_by_success(run: &Assessment<'_>, last: &KeyEvent, is_retried: bool) -> Option<Mechanism> {
-    let has_quorum = run.cluster.voting.as_ref().is_some_and(|voting| voting.spare() > 0);
+fn mechanism_behind_success(
+    run: &Assessment<'_>,
+    last: &KeyEvent,
+    is_retried: bool,
+) -> Option<Mechanism> {
+    let has_spare_voters = run.cluster.voting.as_ref().is_some_and(|voting| voting.spare() > 0);
     match &last.fact {
         Fact::Served { without, .. } if is_retried && without.is_empty() => Some(Mechanism::Retry),
+        // `without` lists the faulty nodes if they have had no part in the result.
         Fact::Served { .. } if is_retried => Some(Mechanism::OtherReplica),
         Fact::Served { is_write: true, without, .. } | Fact::DecidesAnyway { without }
-            if has_quorum && !without.is_empty() =>
+            if has_spare_voters && !without.is_empty() =>
         {
             Some(Mechanism::Quorum { without: without.clone() })
         }

@@ -1,4 +1,10 @@
-//! What a key event says.
+//! The key events of a walkthrough, such as "n2 wins term 3 with 3 votes", as plain data.
+//!
+//! The `readers` find them in the trace, and `wording::events` has the sentence for each `Fact`.
+//!
+//! A *walkthrough* is the two to four events that decide the outcome of a fault. A *record* is one
+//! event of the trace. An *epoch* is a Raft term, a Paxos ballot, a view or the number of a lease,
+//! and a *slot* is a position in a replicated log.
 
 use crate::lab::assessment::Evidence;
 use crate::narration::shots::Topic;
@@ -10,12 +16,13 @@ use crate::sim::{Address, DecisionKind, EventId, Instant, Span};
 pub(crate) struct KeyEvent {
     /// The record with which the fact has become true.
     pub evidence: Evidence,
-    /// When it is told, which is never before that record.
+    /// When it is shown, which is never before that record.
     pub at: Instant,
-    pub who: Address,
-    /// What the stage follows on the way to it.
+    /// The node or client that is the subject of the sentence.
+    pub node: Address,
+    /// The request, election or other topic whose messages are shown on the way to it.
     pub topic: Topic,
-    /// The sending of the topic's messages that the stage must not leave out.
+    /// The send records of those messages of the topic that must not be left out.
     pub shown: Vec<EventId>,
     pub fact: Fact,
 }
@@ -26,12 +33,12 @@ impl KeyEvent {
     }
 }
 
-/// Why the node that stood for election first did not become the next leader.
+/// Why the node that became a candidate first did not become the next leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Defeat {
     LogBehind,
     SplitVote,
-    /// The winner stood in a higher term or ballot.
+    /// The winner had a higher term or ballot.
     Outbid,
     TooFewVotes,
 }
@@ -46,32 +53,32 @@ pub(crate) enum Harm {
     /// The time from its sending until its receiver handles it.
     Late(Span),
     Altered,
-    /// It contradicts what its sender has told another node, in the message that `sent` is the sending of.
+    /// It contradicts the message that its sender sent to `other` in the record `sent`.
     Contradicts {
         other: Address,
         sent: EventId,
     },
 }
 
-/// How a node comes back.
+/// How a node returns to service when its fault ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Comeback {
+pub(crate) enum RecoveryKind {
     Restart,
+    /// It restarts, and its disk has been wiped.
     EmptyDisk,
+    /// A process pause ends.
     Resumption,
+    /// A partition heals.
     Reconnection,
     /// It has been reachable, but slow or lossy.
     Repair,
 }
 
-/// What a node has to make up for when it comes back.
+/// What a node has to catch up on when its fault ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Missed {
     /// The log entries that others know to be committed, and it does not.
-    Commits {
-        first: u64,
-        last: u64,
-    },
+    Commits { first: u64, last: u64 },
     /// Most replicas have a newer version of some keys.
     Keys,
     /// The primary's data has changed.
@@ -79,19 +86,31 @@ pub(crate) enum Missed {
     /// This participant does not know how a transaction has ended.
     Outcome(Address),
     /// The number of peers that suspect it.
-    Trust(usize),
+    SuspectedBy(usize),
+    /// The trace shows nothing that it has missed.
     Unknown,
 }
 
-/// What a node or client does. A list of voters or replicas includes the node itself, if it is one.
+/// One of the two values of an equivocation, with the correct nodes that it is sent to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Side {
+    pub value: Name,
+    pub receivers: Vec<Address>,
+}
+
+/// What the node or client of a key event does. Read each variant with `KeyEvent::node` as its
+/// subject: "n2 `Commits` slot 7". A plural, such as `KeepLocks`, is about several nodes.
+///
+/// A list of voters or replicas includes the node itself, if it is one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Fact {
-    /// A decision whose usual sentence says enough.
+    // Requests, and facts of any protocol.
+    /// A local decision of a node, in the words that the rest of the lab uses for it.
     Decision(DecisionKind),
+    /// A client's request times out.
     GivesUp {
         after: Span,
     },
-
     Retries,
     /// `without` has the fault's nodes, if none of them has taken part.
     Served {
@@ -104,14 +123,16 @@ pub(crate) enum Fact {
     Rejected,
     Violates(Box<Finding>),
 
-    /// The fault hits a message, which `sent` is the sending of.
-    Hit {
+    // The effects of each class of fault.
+    /// The fault affects the message that was sent in the record `sent`.
+    AffectsMessage {
         sent: EventId,
         from: Address,
         to: Address,
         harm: Harm,
     },
     WaitsForDisk,
+    /// Reaches a decision despite the fault. `without` is as in `Served`.
     DecidesAnyway {
         without: Vec<Address>,
     },
@@ -129,9 +150,11 @@ pub(crate) enum Fact {
     TrustsAgain {
         member: Address,
     },
+    /// The leader's heartbeats still arrive.
     KeepsLeader {
         leader: Address,
     },
+    /// Responds to the monitor's health check.
     AnswersPing,
     RaisesAlarm {
         member: Address,
@@ -141,16 +164,20 @@ pub(crate) enum Fact {
         domain: String,
         nodes: Vec<Address>,
     },
+    /// Crashes because of a bug that several nodes share.
     SharesBug {
         /// The nodes that it has crashed so far.
         nodes: Vec<Address>,
     },
-    SeesThrough {
+    /// Detects that a message is false, and rejects it.
+    RejectsFalseMessage {
         sender: Address,
     },
+    /// The nodes outside a failed domain are still a quorum.
     KeepQuorum {
         running: Vec<Address>,
     },
+    /// A partitioned leader accepts a write, but reaches no quorum.
     CannotCommit {
         client: Address,
     },
@@ -158,24 +185,29 @@ pub(crate) enum Fact {
     VotesWithoutLog {
         candidate: Address,
     },
-    LeadsBeside {
+    /// Is the leader while a stale leader still acts as one.
+    HasStaleLeader {
         old: Address,
     },
     FillsQueue,
 
-    ComesBack {
-        how: Comeback,
+    // Recovery after a fault ends.
+    /// Restarts, resumes or is reconnected.
+    Returns {
+        how: RecoveryKind,
         missed: Missed,
     },
-    /// `after` is the time since it came back.
-    MakesUp {
+    /// Has caught up from `source`. `after` is the time since its fault ended.
+    HasCaughtUp {
         missed: Missed,
         source: Address,
         after: Span,
     },
-    IsHeard {
+    /// One of its messages is delivered again.
+    IsReachable {
         by: Address,
     },
+    /// Learns the outcome of a transaction that was in doubt.
     EndsDoubt {
         source: Address,
         commits: bool,
@@ -184,20 +216,24 @@ pub(crate) enum Fact {
         client: Address,
     },
 
+    // Failover, quorums and replicated logs.
     StartsView {
         epoch: u64,
     },
+    /// Proposes a block, as the next leader in a rotation.
     TakesTurn,
+    /// Times out waiting for the leader's heartbeat.
     MissesLeader {
         leader: Address,
     },
-    /// `loser` stood for election first. `after` is the time since the leader crashed, if it did.
+    /// `loser` became a candidate first. `after` is the time since the leader crashed, if it did.
     Elected {
         loser: Option<(Address, Defeat)>,
         epoch: u64,
         after: Option<Span>,
         voters: Vec<Address>,
     },
+    /// Wins a Paxos ballot, whose promises report entries up to `last`.
     RecoversLog {
         loser: Option<(Address, Defeat)>,
         epoch: u64,
@@ -216,11 +252,13 @@ pub(crate) enum Fact {
         needed: usize,
     },
     LeavesView,
+    /// A Byzantine leader gets the followers `to` to append `value`.
     Replicates {
         slot: u64,
         value: Name,
         to: Vec<Address>,
     },
+    /// Commits `value` in a slot in which `peer` has committed another one.
     CommitsOther {
         slot: u64,
         value: Name,
@@ -228,22 +266,28 @@ pub(crate) enum Fact {
         peers_value: Name,
     },
 
+    // Single-decree Paxos.
+    /// The nodes restart after the value `chosen` has been chosen.
     Restarts {
         nodes: Vec<Address>,
         chosen: u64,
         is_wiped: bool,
     },
+    /// A new ballot chooses `value`. The one that was chosen `before` the fault may differ.
     Chooses {
         value: u64,
         before: u64,
     },
 
+    // Leases.
+    /// The lock service lets a lease expire.
     FreesLease {
         holder: Address,
     },
     GetsLease {
         epoch: u64,
     },
+    /// Rejects a write with an old fencing token.
     Fences {
         sender: Address,
         epoch: u64,
@@ -252,10 +296,13 @@ pub(crate) enum Fact {
         lock: Address,
     },
 
+    // The quorum store.
+    /// Sends a write to all replicas, of which some are `down`.
     Writes {
         value: u64,
         down: Vec<Address>,
     },
+    /// A quorum of `replicas` has stored a write.
     Stores {
         value: u64,
         replicas: Vec<Address>,
@@ -264,33 +311,40 @@ pub(crate) enum Fact {
         value: u64,
         replicas: Vec<Address>,
     },
+    /// Gives a new value a lower timestamp than an `older` one has.
     StampsEarlier {
         value: u64,
         older: u64,
     },
+    /// A write is acknowledged, but not stored.
     Discards {
         value: u64,
     },
+    /// A read returns `older`, although `value` was written later.
     ReadsOlder {
         value: u64,
         older: u64,
     },
 
-    /// `vote` is the name of the message, unless that is a proposal.
+    // Byzantine agreement.
+    /// Sends conflicting messages. `vote` is the name of the message, unless that is a proposal.
     Equivocates {
         vote: Option<&'static str>,
-        sides: [(Name, Vec<Address>); 2],
+        sides: [Side; 2],
     },
+    /// Gets a vote from `peer` that is not for the `expected` value.
     SeesOtherVote {
-        own: Name,
+        expected: Name,
         peer: Address,
         peers_value: Name,
     },
+    /// Decides a value on a quorum of matching votes. `vote` is the name of their message.
     CountsQuorum {
         vote: &'static str,
         value: Name,
         voters: Vec<Address>,
     },
+    /// Collects a quorum of votes for `value`, which the conflicting proposal `rival` lacks.
     Certifies {
         value: Name,
         voters: Vec<Address>,
@@ -300,22 +354,29 @@ pub(crate) enum Fact {
         value: Name,
         nodes: Vec<Address>,
     },
+    /// Obtains conflicting signatures from the `culprits`.
     Proves {
         culprits: Vec<Address>,
     },
+    /// Learns of a quorum for another value than it was sent, and decides that value too.
     CatchesUp,
+    /// The commander of the Byzantine generals gives an order.
     Orders {
         order: Name,
     },
+    /// A lieutenant counts the orders that it has received, and obeys the majority.
     CountsOrders {
         attack: usize,
         retreat: usize,
     },
 
+    // Atomic commit.
+    /// The coordinator decides, but a participant crashes before it learns that.
     DecidesWithout {
         commits: bool,
         crashed: Address,
     },
+    /// Restarts, and finds its vote on disk.
     FindsVote,
     LearnsOutcome {
         commits: bool,
@@ -331,6 +392,7 @@ pub(crate) enum Fact {
         nodes: Vec<Address>,
         after: Span,
     },
+    /// Decides without the coordinator, by the termination protocol.
     Terminates {
         commits: bool,
     },
@@ -341,12 +403,15 @@ pub(crate) enum Fact {
     LosesPreCommits,
     CommitsWithoutAcks,
 
+    // Gossip.
     StartsRumour {
         key: u64,
     },
+    /// Sends an update to a crashed node.
     WastesRumour {
         to: Address,
     },
+    /// All running nodes have an update or, if it `is_replaced`, a newer version.
     ReachesAll {
         nodes: usize,
         is_replaced: bool,
@@ -375,6 +440,8 @@ pub(crate) enum Fact {
         is_one_value: bool,
     },
 
+    // Failure detectors.
+    /// A SWIM probe fails, even through `helpers` other members.
     GetsNoAck {
         member: Address,
         helpers: usize,
@@ -386,9 +453,11 @@ pub(crate) enum Fact {
     Refutes {
         incarnation: u64,
     },
+    /// No member suspects this one any more.
     Cleared {
         member: Address,
     },
+    /// Declares a paused member dead.
     Evicts {
         member: Address,
         after: Span,
@@ -396,6 +465,7 @@ pub(crate) enum Fact {
     MissesHeartbeat {
         member: Address,
     },
+    /// Phi, the detector's level of suspicion, passes its threshold `after` the crash.
     PhiExceeded {
         member: Address,
         after: Span,
@@ -410,11 +480,13 @@ pub(crate) enum Fact {
     HearsHeartbeat {
         member: Address,
     },
+    /// A client's request times out, and no peer suspects the faulty member.
     GivesUpUnnoticed {
         member: Address,
     },
 
-    // Only a comparison tells the rest.
+    // Facts that only a comparison of two runs shows.
+    /// Decides `value`, although `peer` has decided another one.
     DecidesOther {
         value: Name,
         peer: Address,
@@ -422,10 +494,11 @@ pub(crate) enum Fact {
     },
     Agree {
         nodes: Vec<Address>,
-        liar: Address,
+        byzantine: Address,
     },
+    /// Neither of two conflicting proposals is decided in their round.
     DecideNeither {
-        liar: Address,
+        byzantine: Address,
     },
     ReadsNew {
         value: u64,
@@ -433,7 +506,7 @@ pub(crate) enum Fact {
     StaysLeader {
         leader: Address,
     },
-    IsSpared {
+    IsNotEvicted {
         member: Address,
     },
 }

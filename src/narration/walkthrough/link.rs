@@ -1,9 +1,15 @@
-//! The place of a key event in the chain of fault, error and failure.
+//! Labels each key event of a walkthrough with its link in the chain from fault to failure.
+//!
+//! A *fault* is what was injected. An *error* is a wrong state or message that results from it. A
+//! *failure* is an error that a client can see.
+//!
+//! For a slow leader, the late heartbeat is an `Error`, and the election that follows is a
+//! `Reaction`.
 
-use super::fact::{Comeback, Missed};
+use super::fact::{Missed, RecoveryKind};
 use super::{Fact, Walkthrough};
 use crate::oracles::Severity;
-use crate::sim::DecisionKind as D;
+use crate::sim::DecisionKind;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Link {
@@ -23,6 +29,9 @@ pub(crate) enum Link {
 }
 
 impl Walkthrough {
+    /// Labels one event. The first matching arm wins, so a fact that is both an error and a
+    /// reaction, such as a false suspicion, is an error. This never returns `Containment` or
+    /// `Limit`.
     pub fn link(&self, fact: &Fact) -> Link {
         match fact {
             Fact::LosePower { .. } | Fact::SharesBug { .. } => Link::Fault,
@@ -42,7 +51,7 @@ impl Walkthrough {
 }
 
 impl Fact {
-    /// Returns whether it is told for the contrast: it neither follows from the step before, nor
+    /// Returns whether it is shown only for contrast: it neither follows from the step before, nor
     /// leads to the next.
     pub const fn is_aside(&self) -> bool {
         matches!(self, Fact::KeepsLeader { .. } | Fact::AnswersPing | Fact::HearsHeartbeat { .. })
@@ -54,20 +63,20 @@ const fn is_error(fact: &Fact) -> bool {
     use Fact as F;
     match fact {
         F::Suspects { is_running, .. } => *is_running,
-        F::ComesBack { how, missed } => {
-            matches!(how, Comeback::EmptyDisk) || !matches!(missed, Missed::Unknown)
+        F::Returns { how, missed } => {
+            matches!(how, RecoveryKind::EmptyDisk) || !matches!(missed, Missed::Unknown)
         }
         F::Restarts { is_wiped, .. } => *is_wiped,
         F::Chooses { value, before } => *value != *before,
-        F::Decision(D::AppliesAgain)
+        F::Decision(DecisionKind::AppliesAgain)
         | F::Violates(_)
-        | F::Hit { .. }
+        | F::AffectsMessage { .. }
         | F::WaitsForDisk
         | F::LosesResponse { .. }
         | F::DelaysHeartbeat { .. }
         | F::CannotCommit { .. }
         | F::VotesWithoutLog { .. }
-        | F::LeadsBeside { .. }
+        | F::HasStaleLeader { .. }
         | F::FillsQueue
         | F::LacksQuorum { .. }
         | F::NoSideHasQuorum { .. }
@@ -108,8 +117,8 @@ const fn is_reaction(fact: &Fact) -> bool {
             | F::RecognisesDuplicate
             | F::TrustsAgain { .. }
             | F::RaisesAlarm { .. }
-            | F::SeesThrough { .. }
-            | F::MakesUp { .. }
+            | F::RejectsFalseMessage { .. }
+            | F::HasCaughtUp { .. }
             | F::EndsDoubt { .. }
             | F::StartsView { .. }
             | F::TakesTurn

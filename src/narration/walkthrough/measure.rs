@@ -1,4 +1,7 @@
-//! What a defence is meant to change. Both runs of its comparison are read for that.
+//! Measures the effect of a defence, such as idempotency keys, in a comparison of two runs.
+//!
+//! A `Measure` is what the defence is meant to change, such as the number of repeated writes. A
+//! `Reading` is its value in one run.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -7,14 +10,19 @@ use serde::Deserialize;
 
 use super::trace::Trace;
 use crate::lab::Session;
-use crate::sim::{Address, DecisionKind as D, FaultId, Span};
+use crate::sim::{Address, DecisionKind, FaultId, Span};
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) enum Measure {
+    /// How many writes are applied more than once.
     RepeatedWork,
+    /// Whether the leader stays, or an election starts.
     Leadership,
+    /// Whether and when the monitor notices the fault.
     Alarm,
+    /// How many voters are left.
     Quorum,
+    /// Whether the targeted leader steps down by itself.
     SteppingDown,
 }
 
@@ -34,12 +42,12 @@ pub(crate) enum Reading {
     /// The time from the fault until this leader stepped down by itself.
     StepsDown(Address, Span),
     StillLeads(Address),
-    /// The leader has heard of its successor.
+    /// The leader has learned that it has been replaced.
     IsDeposed(Address),
 }
 
 impl Reading {
-    /// Returns whether two runs have come to the same, if at other nodes or times.
+    /// Returns whether two runs have the same result, apart from the nodes and times.
     pub fn is_like(self, other: Reading) -> bool {
         match self {
             Reading::Repeats(_) | Reading::Voters { .. } => self == other,
@@ -72,30 +80,26 @@ impl Measure {
 }
 
 fn repeated_writes(trace: &Trace<'_>) -> usize {
-    let mut writes = BTreeSet::new();
-    for (record, decision) in trace.since_fault().decisions() {
-        if decision == D::AppliesAgain {
-            writes.insert(trace.topic(record));
-        }
-    }
+    let repeats = trace.since_fault().with_decision(DecisionKind::AppliesAgain);
+    // A record's topic identifies its request, so a write with several repeats counts once.
+    let writes: BTreeSet<_> = repeats.map(|record| trace.topic(record)).collect();
     writes.len()
 }
 
-/// Returns the leader, if no node has stood for election since the fault.
+/// Returns the leader, if there has been no election since the fault.
 pub(super) fn lasting_leader(trace: &Trace<'_>) -> Option<Address> {
     let (leader, _) = trace.cluster.leaders.first()?;
     if trace.since_fault().has_election() { None } else { Some(*leader) }
 }
 
+/// Reads what has become of the leader that the fault targets.
 fn stepping_down(trace: &Trace<'_>) -> Option<Reading> {
-    let old = *trace.fault.targets.first()?;
-    let mut decisions = trace.since_fault().decisions();
-    let own = decisions.find(|(record, kind)| *kind == D::LosesQuorum && record.who == Some(old));
-    Some(match own {
-        Some((record, _)) => Reading::StepsDown(old, record.at.since(trace.fault.onset)),
-        None if trace.cluster.leaders.iter().any(|(leader, _)| *leader == old) => {
-            Reading::StillLeads(old)
-        }
-        None => Reading::IsDeposed(old),
-    })
+    let target = *trace.fault.targets.first()?;
+    let mut quorum_losses = trace.since_fault().with_decision(DecisionKind::LosesQuorum);
+    if let Some(step_down) = quorum_losses.find(|record| record.who == Some(target)) {
+        return Some(Reading::StepsDown(target, step_down.at.since(trace.fault.onset)));
+    }
+
+    let is_still_leader = trace.cluster.leaders.iter().any(|(leader, _)| *leader == target);
+    Some(if is_still_leader { Reading::StillLeads(target) } else { Reading::IsDeposed(target) })
 }

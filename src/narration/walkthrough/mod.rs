@@ -1,14 +1,15 @@
-//! The walkthrough of a fault or a repair: the two to four events that decide it, and a verdict.
+//! The *walkthrough* of a fault or a repair: the two to four key events that decide its outcome,
+//! and a verdict. For a leader crash, those are a timeout, an election and the next commit.
 //!
-//! The `readers` look for events in the trace of a run that has gone ahead: first for the `Pattern`
-//! of one of the protocol's experiments, and then for those of the fault's class. A reader returns
-//! nothing unless its events are there. `shots` then plans shots around the events, `verdict`
-//! judges the outcome, and `wording` words both. A walkthrough without events still has a verdict.
-//! Nothing is told of a fault because of its type: events and containments need their `Evidence`.
+//! The `readers` look for the events in the trace of a copy of the run that has gone ahead. They try
+//! the `Pattern` of one of the protocol's experiments first, and then the usual events of the fault's
+//! class. `verdict` judges the outcome, and `wording` puts both into English. A walkthrough without
+//! events still has a verdict. Nothing is inferred from a fault's type alone: each event and
+//! containment holds the `Evidence` of a record in the trace.
 //!
-//! For the explanation, `link` places each event in the chain from fault to failure, and `containment`
-//! says what stopped it. For a comparison, `moment` and `measure` read the same point in both runs.
-//! For the picture, `citation` has what the sentence about a violation names.
+//! For the explanation, `link` places each event in the chain from fault to failure, and
+//! `containment` says what stopped the fault. For a comparison, `moment` and `measure` read the same
+//! point in both runs. For the picture, `citation` finds the messages that a violation is about.
 
 mod assumption;
 mod citation;
@@ -37,10 +38,11 @@ pub(crate) use verdict::{Outcome, Verdict};
 
 use crate::faults::{self, FaultSpec};
 use crate::lab::Session;
-pub(crate) use crate::lab::assessment::Occasion;
+pub(crate) use crate::lab::assessment::FaultChange;
 use crate::lab::assessment::{FaultEffect, TOLERATED_AFTER};
+use crate::lab::session::fault_log::TracePoint;
 use crate::lab::text::fault_descriptions::lasts;
-use crate::narration::lab_experiments::{LabExperiment, Tour};
+use crate::narration::lab_experiments::{LabExperiment, ProtocolExperiments};
 use crate::oracles::Finding;
 use crate::sim::{Instant, Span};
 use trace::Trace;
@@ -49,6 +51,10 @@ use trace::Trace;
 pub(crate) const VERDICT_PERIOD: Span = Span::secs(3);
 /// The same in gossip and failure detectors, whose rounds take a second.
 pub(crate) const SLOW_VERDICT_PERIOD: Span = Span::secs(15);
+/// How long after a fault or a repair its key events are looked for.
+const SEARCH_PERIOD: Span = Span::millis(3_500);
+/// The same in gossip and failure detectors.
+const SLOW_SEARCH_PERIOD: Span = Span::secs(7);
 /// The time that a restarted node has to catch up.
 pub(crate) const CATCH_UP: Span = Span::secs(1);
 /// A leak is judged this long before it ends in a crash, which is no longer a gray failure.
@@ -56,27 +62,31 @@ const LEAK_MARGIN: Span = Span::millis(500);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Walkthrough {
-    pub occasion: Occasion,
-    /// The experiment whose pattern was found, if any. The fault may be another.
+    /// The fault or the repair that it is about.
+    pub occasion: FaultChange,
+    /// The experiment whose pattern was found, if any. Its fault may differ from this one.
     pub lab_experiment: Option<&'static LabExperiment>,
     pub events: Vec<KeyEvent>,
+    /// The simulated time at which the outcome is judged.
     pub verdict_at: Instant,
     /// Whether the events lead to a violation.
     pub is_unsafe: bool,
 }
 
-impl Occasion {
+impl FaultChange {
     /// Returns the time up to which events are looked for.
     pub fn horizon(&self, session: &Session) -> Instant {
         let is_slow = session.facts().acts_over_seconds;
-        let usual = if is_slow { Span::secs(7) } else { Span::millis(3_500) };
-        self.at + usual.max(self.course())
+        let usual = if is_slow { SLOW_SEARCH_PERIOD } else { SEARCH_PERIOD };
+        self.at + usual.max(self.duration())
     }
 
     /// Returns the time that the fault itself needs to run its course.
-    fn course(&self) -> Span {
+    fn duration(&self) -> Span {
+        if self.is_repair {
+            return Span::ZERO;
+        }
         match self.fault.spec {
-            _ if self.is_repair => Span::ZERO,
             FaultSpec::Leak { latent, gray, .. } => {
                 Span((latent + gray).0.saturating_sub(LEAK_MARGIN.0))
             }
@@ -87,10 +97,10 @@ impl Occasion {
 
 impl Walkthrough {
     /// Creates a walkthrough that has only a verdict.
-    pub fn without_events(session: &Session, occasion: Occasion) -> Walkthrough {
+    pub fn without_events(session: &Session, occasion: FaultChange) -> Walkthrough {
         let is_slow = session.facts().acts_over_seconds;
         let period = if is_slow { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
-        let verdict_at = occasion.at + period.max(occasion.course());
+        let verdict_at = occasion.at + period.max(occasion.duration());
         Walkthrough {
             occasion,
             lab_experiment: None,
@@ -101,14 +111,14 @@ impl Walkthrough {
     }
 
     /// Reads what the occasion has led to in `session`, which has gone ahead to its horizon.
-    pub fn find(session: &Session, occasion: Occasion) -> Walkthrough {
+    pub fn find(session: &Session, occasion: FaultChange) -> Walkthrough {
         let mut walkthrough = Walkthrough::without_events(session, occasion);
         if walkthrough.occasion.is_repair {
             walkthrough.read_repair(session);
-        } else if let Some(tour) = Tour::of(session)
+        } else if let Some(experiments) = ProtocolExperiments::of(session)
             && let Some(trace) = Trace::of(session, walkthrough.occasion.fault.id)
         {
-            walkthrough.read_fault(tour, &trace);
+            walkthrough.read_fault(experiments, &trace);
         }
         walkthrough
     }
@@ -123,22 +133,28 @@ impl Walkthrough {
 
     fn read_repair(&mut self, session: &Session) {
         let fault = self.occasion.fault.id;
-        if let Some((record, at)) = session.fault_history(fault).healed
+        if let Some(TracePoint { record, at }) = session.fault_history(fault).healed
             && let Some(trace) = Trace::of(session, fault)
             && let Some(events) = readers::after_repair(&trace, record)
         {
-            self.schedule(events, at, session.hop());
+            self.schedule(events, at, session.usual_message_delay());
         }
     }
 
-    fn read_fault(&mut self, tour: &'static Tour, trace: &Trace<'_>) {
+    /// Finds the events of a fault, and sets the time of its verdict. Later rules override earlier
+    /// ones: a violation is judged when it occurs, but never before the last event.
+    fn read_fault(&mut self, experiments: &'static ProtocolExperiments, trace: &Trace<'_>) {
         let fault = &trace.fault;
+        // A fault that has had no effect has no events, and is judged early.
         if fault.activated.is_none() {
-            self.verdict_at = self.occasion.at + TOLERATED_AFTER + trace.session.hop();
+            self.verdict_at =
+                self.occasion.at + TOLERATED_AFTER + trace.session.usual_message_delay();
             return;
         }
-        let violation = verdict::violation(trace.session, tour, fault);
-        let events = if let Some((lab_experiment, events)) = read_lab_experiment(tour, trace) {
+
+        let violation = verdict::main_violation(trace.session, experiments, fault);
+        let events = if let Some((lab_experiment, events)) = read_lab_experiment(experiments, trace)
+        {
             self.lab_experiment = Some(lab_experiment);
             // Its events settle the matter, even in a protocol that acts over seconds.
             self.verdict_at = self.occasion.at + VERDICT_PERIOD;
@@ -146,23 +162,30 @@ impl Walkthrough {
         } else {
             readers::of_class(trace, violation).unwrap_or_default()
         };
-        // Gossip is costly to simulate, and shows the harm of these faults as soon as other protocols.
-        if !trace.cluster.only_detects
+
+        // Judge a crash or an overload after the short period, even in gossip. Gossip is costly to
+        // simulate, and shows the harm of these faults as soon as other protocols do.
+        if !trace.cluster.is_failure_detector
             && matches!(fault.effect, FaultEffect::NodesDown | FaultEffect::ExtraLoad)
         {
             self.verdict_at = self.occasion.at + VERDICT_PERIOD;
         }
-        let settled = self.verdict_at.max(fault.onset + self.occasion.course());
-        self.verdict_at = violation.map_or(settled, |violation| violation.at);
+        self.verdict_at = match violation {
+            Some(violation) => violation.at,
+            None => self.verdict_at.max(fault.onset + self.occasion.duration()),
+        };
+
         self.is_unsafe = violation.is_some() && !events.is_empty();
-        self.schedule(events, fault.onset, trace.session.hop());
+        self.schedule(events, fault.onset, trace.session.usual_message_delay());
     }
 
-    /// Gives each event some simulated time in which it is the latest.
+    /// Stores the events, at least a tenth of a `hop` (the usual message delay) apart, so that each
+    /// is the latest one for some simulated time.
     fn schedule(&mut self, mut events: Vec<KeyEvent>, start: Instant, hop: Span) {
+        let min_gap = Span(hop.0 / 10);
         let mut last = start;
         for event in &mut events {
-            event.at = event.at.max(last + Span(hop.0 / 10));
+            event.at = event.at.max(last + min_gap);
             last = event.at;
         }
         self.verdict_at = self.verdict_at.max(last);
@@ -172,18 +195,19 @@ impl Walkthrough {
 
 /// Looks for the events of the protocol's own experiments.
 fn read_lab_experiment(
-    tour: &'static Tour,
+    experiments: &'static ProtocolExperiments,
     trace: &Trace<'_>,
 ) -> Option<(&'static LabExperiment, Vec<KeyEvent>)> {
     let spec = &trace.fault.fault.spec;
-    if let Some(events) = tour.beyond.pattern.read(trace) {
-        return Some((&tour.beyond, events));
+    if let Some(events) = experiments.beyond.pattern.read(trace) {
+        return Some((&experiments.beyond, events));
     }
-    // Another class has a walkthrough of its own. And how the protocol copes at first would mislead if a
-    // violation or a deadlock follows.
-    let is_same_class = faults::class(spec).name == faults::class(&tour.within.fault).name;
+
+    // The experiment that the protocol survives applies only to faults of the same class. And to show
+    // the protocol coping at first would mislead if a violation or a deadlock follows.
+    let is_same_class = faults::class(spec).name == faults::class(&experiments.within.fault).name;
     if !is_same_class || trace.violations().next().is_some() || readers::deadlock(trace).is_some() {
         return None;
     }
-    Some((&tour.within, tour.within.pattern.read(trace)?))
+    Some((&experiments.within, experiments.within.pattern.read(trace)?))
 }

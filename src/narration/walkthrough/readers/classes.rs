@@ -1,38 +1,43 @@
-//! The walkthrough of each failure class, in any protocol.
+//! Finds the key events that follow a fault of each failure class, in any protocol.
 //!
-//! Most classes make a node fall silent, and a cluster reacts to that in the same few ways. So each
-//! walkthrough keeps of that reaction only what it has room for, beside the events that set its class apart.
+//! Most classes make a node fall silent, and a cluster reacts to that in the same few ways, such as a
+//! failover. A walkthrough has at most four events. So each class keeps the events that set it apart,
+//! and as much of that reaction as fits. A function returns `None` if the trace lacks its events.
+//!
+//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
+//! that shows it. The other modules of `readers` each find one pattern of events, and this one
+//! picks and combines them. `usual_events` maps a fault's effect to its patterns, which are tried
+//! in order.
+
+use itertools::Itertools;
 
 use super::failover::{self, Failover};
-use super::{
-    EVENTS_MAX, Events, byzantine, clients, detectors, gossip, hits, lost_data, quorum, recovery,
-};
+use super::quorum::QuorumLoss;
+use super::{EVENTS_MAX, byzantine, clients, detectors, gossip, hits, lost_data, quorum, recovery};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::assessment::{FaultEffect, Leadership, corrupts_state};
 use crate::lab::text::fault_descriptions::failure_domain;
-use crate::narration::lab_experiments::Tour;
-use crate::narration::walkthrough::trace::{Trace, distinct};
+use crate::narration::lab_experiments::ProtocolExperiments;
+use crate::narration::walkthrough::trace::{Message, Trace, distinct, nodes_of};
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::oracles::Finding;
 use crate::protocols::facts::TimerPurpose;
-use crate::sim::collections::Sort;
-use crate::sim::{
-    DecisionKind as D, EventKind, Op, Outcome, ProcessState, ProtocolEvent as P, Record,
-};
+use crate::sim::{Address, DecisionKind, EventKind, Op, ProcessState, ProtocolEvent, Record};
 
-/// Reads the walkthrough of the fault's class. If there is a `violation`, the walkthrough leads to that.
+/// Returns the key events of the fault's class. If there is a `violation`, they lead to it.
 pub(in crate::narration::walkthrough) fn of_class(
     trace: &Trace<'_>,
     violation: Option<&Finding>,
-) -> Events {
+) -> Option<Vec<KeyEvent>> {
     let events = match violation {
-        Some(violation) => unsafe_steps(trace, violation),
-        None => steps(trace),
+        Some(violation) => events_to_violation(trace, violation),
+        None => usual_events(trace),
     };
+    // A walkthrough needs at least two events.
     events.filter(|events| events.len() > 1)
 }
 
-fn steps(trace: &Trace<'_>) -> Events {
+fn usual_events(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     use FaultEffect as E;
     let spec = trace.fault.fault.spec.inner();
     match trace.fault.effect {
@@ -44,208 +49,254 @@ fn steps(trace: &Trace<'_>) -> Events {
         E::LostOutbound | E::LostInbound | E::LostBothWays => {
             clients::lost_response(trace).or_else(|| reaction(trace))
         }
-        E::DelayedMessages => timing(trace).or_else(|| reaction(trace)),
+        E::DelayedMessages => slow_leader(trace).or_else(|| reaction(trace)),
         E::PendingWrites => failover::failover(trace).or_else(|| clients::pending_write(trace)),
         E::ExtraLoad => clients::overload(trace),
         E::ConflictingMessages | E::FalseMessages | E::CorruptData => byzantine::deadlock(trace)
-            .or_else(|| provoked_failover(trace))
-            .or_else(|| hits::harmless_lie(trace))
+            .or_else(|| failover_with_cause(trace))
+            .or_else(|| hits::harmless_false_message(trace))
             .or_else(|| reaction(trace)),
         _ => reaction(trace),
     }
 }
 
-fn unsafe_steps(trace: &Trace<'_>, violation: &Finding) -> Events {
-    // An earlier fault that falsifies state is the likelier cause, and only a rerun could tell.
-    let faults = trace.session.faults();
-    let mut acted =
-        faults.iter().filter(|(fault, _)| trace.session.activation_of(fault.id).is_some());
-    if !corrupts_state(&trace.fault.fault.spec)
-        && acted.any(|(fault, _)| corrupts_state(&fault.spec))
-    {
+/// Returns events that end with the violation: a known pattern of lost or corrupt data, or else the
+/// first few effects of the fault.
+fn events_to_violation(trace: &Trace<'_>, violation: &Finding) -> Option<Vec<KeyEvent>> {
+    // An earlier fault that corrupts state is the likelier cause, and only a rerun could tell.
+    if !corrupts_state(&trace.fault.fault.spec) && has_activated_corruption(trace) {
         return None;
     }
-    if let Some(events) = lost_data::steps(trace, violation).or_else(|| gossip::corruption(trace)) {
+    if let Some(events) = lost_data::read(trace, violation).or_else(|| gossip::corruption(trace)) {
         return Some(events);
     }
+
     let end = trace.session.record(violation.event)?;
-    let mut events = hits::towards(trace, violation).or_else(|| {
-        // The fate of some other message would read as the cause.
-        steps(trace).filter(|events| !matches!(events[0].fact, Fact::Hit { .. }))
+    let mut events = hits::leading_to_violation(trace, violation).or_else(|| {
+        // An unrelated message that is lost or late would read as the cause.
+        usual_events(trace).filter(|events| !matches!(events[0].fact, Fact::AffectsMessage { .. }))
     })?;
     events.retain(|event| event.record() < end.id);
     events.truncate(EVENTS_MAX - 1);
-    events.push(trace.event(end, Fact::Violates(Box::new(violation.clone())))?);
+    events.push(trace.violation_event(violation)?);
+
+    // If a gray failure has only a cause and a violation, add what the monitor makes of the node.
     if trace.fault.is_gray() && events.len() == 2 {
         events.extend(clients::health_check(trace, *trace.fault.targets.first()?, end));
-        events.order_by_key(KeyEvent::record);
+        events.sort_by_key(KeyEvent::record);
     }
     Some(events)
 }
 
-/// The fault hits a message, and the cluster replaces its leader, suspects the node, or carries on.
-fn reaction(trace: &Trace<'_>) -> Events {
-    provoked_failover(trace)
+/// Returns whether any fault that corrupts state has had an effect.
+fn has_activated_corruption(trace: &Trace<'_>) -> bool {
+    trace.session.faults().iter().any(|(fault, _)| {
+        trace.session.activation_of(fault.id).is_some() && corrupts_state(&fault.spec)
+    })
+}
+
+/// The fault affects a message, and the cluster fails over, suspects the node, or carries on.
+fn reaction(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    failover_with_cause(trace)
         .or_else(|| failover::failover(trace))
         .or_else(|| detectors::suspected(trace))
         .or_else(|| carrying_on(trace))
 }
 
 /// Follows an instance of agreement, which the protocol's table can show, unless a request fails.
-fn carrying_on(trace: &Trace<'_>) -> Events {
-    let request = clients::hit_request(trace);
-    let mut events = request.iter().flatten();
-    if events.any(|event| matches!(event.fact, Fact::GivesUp { .. } | Fact::Rejected)) {
-        return request;
+fn carrying_on(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let request_events = clients::affected_request(trace);
+    let has_failed = request_events
+        .iter()
+        .flatten()
+        .any(|event| matches!(event.fact, Fact::GivesUp { .. } | Fact::Rejected));
+    if has_failed {
+        return request_events;
     }
     // One instance that goes well would hide what elections do to the others.
     if trace.cluster.leadership == Leadership::Stable && trace.since_fault().has_election() {
         return None;
     }
-    hits::decided_anyway(trace).or(request)
+    hits::decided_anyway(trace).or(request_events)
 }
 
-/// The fault hits a message, and a failover follows.
-fn provoked_failover(trace: &Trace<'_>) -> Events {
-    let mut events = failover::failover(trace)?;
-    events.insert(0, hits::before(trace, &events[0])?);
-    Some(events)
+/// The fault affects a message, and a failover follows.
+fn failover_with_cause(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let Failover { suspicion, takeover, result, .. } = Failover::find(trace)?;
+    let cause = hits::cause_of_timeout(trace, &suspicion)?;
+    Some(vec![cause, suspicion, takeover, result])
 }
 
 /// The cluster stops, or goes on without the crashed nodes.
-fn crash_stop(trace: &Trace<'_>) -> Events {
+fn crash_stop(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     quorum::lost_quorum(trace)
         .or_else(|| failover::failover(trace))
-        .or_else(|| Tour::of(trace.session)?.within.pattern.read(trace))
+        // The protocol's own experiment with a fault within its failure model.
+        .or_else(|| ProtocolExperiments::of(trace.session)?.within.pattern.read(trace))
         .or_else(|| reaction(trace))
 }
 
-/// The cluster does without a node for a while. The node then comes back, and catches up.
-fn crash_recovery(trace: &Trace<'_>) -> Events {
-    let (healed, _) = trace.session.fault_history(trace.fault.fault.id).healed?;
-    let Some(mut comeback) = recovery::after_repair(trace, healed) else {
+/// The cluster does without a node for a while. The node then restarts or resumes, and catches up.
+fn crash_recovery(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let repair = trace.session.fault_history(trace.fault.fault.id).healed?.record;
+    let Some(mut recovery) = recovery::after_repair(trace, repair) else {
         return reaction(trace);
     };
-    if comeback.len() == EVENTS_MAX {
-        comeback.retain(|event| !matches!(event.fact, Fact::Decision(D::StepsDown(_))));
+    // If the recovery would fill the walkthrough, drop the stepping down to make room for the
+    // downtime.
+    if recovery.len() == EVENTS_MAX {
+        recovery.retain(|event| !matches!(event.fact, Fact::Decision(DecisionKind::StepsDown(_))));
     }
-    let room = EVENTS_MAX - comeback.len();
-    let turn = quorum::failed_attempt(trace)
-        .or_else(|| Failover::find(trace).map(|failover| [failover.suspicion, failover.takeover]));
-    let mut events = match turn {
-        Some([_, outcome]) if room == 1 => vec![outcome],
-        Some(both) => both.into(),
-        None => reaction(trace).unwrap_or_default(),
-    };
-    events.retain(|event| event.record() < healed);
-    events.truncate(room);
-    events.extend(comeback);
+
+    let free_slots = EVENTS_MAX - recovery.len();
+    let mut events = during_downtime(trace, free_slots);
+    events.retain(|event| event.record() < repair);
+    events.truncate(free_slots);
+    events.extend(recovery);
     Some(events)
 }
 
+/// Returns the cluster's reaction to a node that is down. If only one event fits, it is the outcome.
+fn during_downtime(trace: &Trace<'_>, free_slots: usize) -> Vec<KeyEvent> {
+    let [trigger, outcome] = if let Some(loss) = QuorumLoss::find(trace) {
+        [loss.attempt, loss.shortfall]
+    } else if let Some(failover) = Failover::find(trace) {
+        [failover.suspicion, failover.takeover]
+    } else {
+        return reaction(trace).unwrap_or_default();
+    };
+    if free_slots == 1 { vec![outcome] } else { vec![trigger, outcome] }
+}
+
 /// The leader is late, is suspected although it is running, and is replaced.
-fn timing(trace: &Trace<'_>) -> Events {
-    let Failover { old, mut suspicion, takeover, .. } = Failover::find(trace)?;
-    suspicion.fact =
-        Fact::Suspects { member: old, is_running: trace.is_running(old, suspicion.at) };
-    let delay = late_heartbeat(trace, &suspicion).or_else(|| hits::before(trace, &suspicion))?;
+fn slow_leader(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let Failover { old_leader, mut suspicion, takeover, .. } = Failover::find(trace)?;
+    let is_running = trace.is_running(old_leader, suspicion.at);
+    suspicion.fact = Fact::Suspects { member: old_leader, is_running };
+    let delay =
+        late_heartbeat(trace, &suspicion).or_else(|| hits::cause_of_timeout(trace, &suspicion))?;
     Some(vec![delay, suspicion, takeover])
 }
 
-/// Tells the leader's last heartbeat before a suspicion, if it takes twice the usual interval.
+/// Returns the leader's last heartbeat before a suspicion, if it takes twice the usual interval.
 fn late_heartbeat(trace: &Trace<'_>, suspicion: &KeyEvent) -> Option<KeyEvent> {
-    let earlier = trace.all().up_to(trace.session.record(suspicion.record())?);
-    let beats = earlier.iter().filter(|record| {
-        let EventKind::Fired { timer } = record.what else { return false };
-        record.who.is_some_and(|node| trace.is_target(node))
-            && trace.session.facts().timer(timer) == Some(TimerPurpose::Heartbeat)
-    });
-    let beats: Vec<&Record> = beats.collect();
-    let usual = beats.windows(2).map(|pair| pair[1].at.since(pair[0].at)).min()?;
-    let [previous, last] = beats.last_chunk()?;
+    let earlier = trace.all().up_to(trace.record_of(suspicion)?);
+    let heartbeats: Vec<&Record> = earlier
+        .iter()
+        .filter(|record| is_heartbeat_timer(trace, record) && trace.is_at_target(record))
+        .collect();
+    let usual_gap =
+        heartbeats.iter().tuple_windows().map(|(one, next)| next.at.since(one.at)).min()?;
+
+    let [previous, last] = heartbeats.last_chunk()?;
     let gap = last.at.since(previous.at);
-    if gap.0 < 2 * usual.0 || last.id < trace.fault.injected || previous.who != last.who {
+    // The gap counts only if it is long, ends after the fault, and lies between two heartbeats of
+    // the same node.
+    if gap.0 < 2 * usual_gap.0 || last.id < trace.fault.injected || previous.who != last.who {
         return None;
     }
     trace.event(last, Fact::DelaysHeartbeat { gap })
 }
 
-/// One cause stops several nodes, and the cluster depends on those that are elsewhere.
-fn correlated(trace: &Trace<'_>) -> Events {
+fn is_heartbeat_timer(trace: &Trace<'_>, record: &Record) -> bool {
+    let EventKind::Fired { timer } = record.what else { return false };
+    trace.session.facts().timer(timer) == Some(TimerPurpose::Heartbeat)
+}
+
+/// One cause crashes several nodes, and the cluster depends on the nodes that are elsewhere.
+fn correlated(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let mut events = crash_stop(trace)?;
-    if let Some(voting) = &trace.cluster.voting
+    // If the cluster fails over because a quorum runs outside the failed domain, make that the
+    // first event's sentence.
+    if let Some(quorum_size) = trace.quorum_size()
         && let Some(running) = quorum::largest_side(trace, events[0].at)
-        && running.len() >= voting.needed
+        && running.len() >= quorum_size
         && !running.iter().any(|node| trace.is_target(*node))
         && Failover::find(trace).is_some()
     {
         events[0].fact = Fact::KeepQuorum { running };
     }
+    // Drop the second event to make room for the common cause.
     if events.len() == EVENTS_MAX {
         events.remove(1);
     }
-    let mut crashes = trace.since_fault().iter().filter(|record| {
-        record.what == EventKind::Life(ProcessState::Down)
-            && record.who.is_some_and(|node| trace.is_target(node))
-    });
-    let opening = if let FaultSpec::Correlated { effect: Effect::Poison, .. } =
-        trace.fault.fault.spec.inner()
-    {
-        // The next step is about one of these nodes, which need not be the first to crash.
-        let earlier: Vec<&Record> = crashes.filter(|crash| crash.id < events[0].record()).collect();
-        let nodes = distinct(earlier.iter().filter_map(|crash| crash.who));
-        trace.event(earlier.last()?, Fact::SharesBug { nodes })?
-    } else {
-        let (kind, name) = failure_domain(trace.session, &trace.fault.fault)?;
-        let nodes = distinct(trace.fault.targets.iter().copied());
-        let domain = format!("{} {name}", kind.word());
-        trace.event(crashes.next()?, Fact::LosePower { domain, nodes })?
-    };
-    events.insert(0, opening.about(events[0].topic));
+
+    let cause = common_cause(trace, &events[0])?;
+    events.insert(0, cause.with_topic(events[0].topic));
     Some(events)
 }
 
-/// A partitioned leader accepts a write that it cannot commit, and leads beside its successor.
-fn partition(trace: &Trace<'_>) -> Events {
+/// Returns the shared bug or the power cut that crashes the nodes before the event `next`.
+fn common_cause(trace: &Trace<'_>, next: &KeyEvent) -> Option<KeyEvent> {
+    let fault = &trace.fault.fault;
+    let mut crashes =
+        trace.since_fault().entering(ProcessState::Down).filter(|crash| trace.is_at_target(crash));
+
+    if matches!(fault.spec.inner(), FaultSpec::Correlated { effect: Effect::Poison, .. }) {
+        // The next event is about one of these nodes, which need not be the first to crash.
+        let earlier: Vec<&Record> = crashes.filter(|crash| crash.id < next.record()).collect();
+        return trace.event(earlier.last()?, Fact::SharesBug { nodes: nodes_of(&earlier) });
+    }
+
+    let (kind, name) = failure_domain(trace.session, fault)?;
+    let domain = format!("{} {name}", kind.word());
+    let nodes = distinct(trace.fault.targets.iter().copied());
+    trace.event(crashes.next()?, Fact::LosePower { domain, nodes })
+}
+
+/// A partitioned leader accepts a write that it cannot commit, and stays on as a stale leader.
+fn partition(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     if let Some(events) = quorum::lost_quorum(trace) {
         return Some(events);
     }
     let Some(mut failover) = Failover::find(trace) else { return reaction(trace) };
-    let old = failover.old;
-    let has_stepped_down = trace.since_fault().notes().any(|(record, note)| {
-        record.who == Some(old) && matches!(note, P::Role { role, .. } if !role.is_alone())
-    });
-    if trace.cluster.leadership == Leadership::Stable
-        && !has_stepped_down
-        && trace.cluster.leaders.iter().any(|(leader, _)| *leader == old)
-    {
-        failover.result.fact = Fact::LeadsBeside { old };
+    if has_never_stepped_down(trace, failover.old_leader) {
+        failover.result.fact = Fact::HasStaleLeader { old: failover.old_leader };
     }
-    let opening =
-        futile_write(trace, &failover).or_else(|| hits::before(trace, &failover.suspicion));
-    let mut events = Vec::from_iter(opening);
+
+    let cause = uncommitted_write(trace, &failover)
+        .or_else(|| hits::cause_of_timeout(trace, &failover.suspicion));
+    let mut events = Vec::from_iter(cause);
     events.extend([failover.suspicion, failover.takeover, failover.result]);
     Some(events)
 }
 
-/// Tells a write that the old leader tries to replicate, and never acknowledges.
-fn futile_write(trace: &Trace<'_>, failover: &Failover) -> Option<KeyEvent> {
-    let mut earlier =
-        hits::all(trace).take_while(|hit| hit.message.record.id < failover.suspicion.record());
-    let (hit, write) = earlier.find_map(|hit| {
-        let request = trace.trigger(trace.session.record(hit.message.sent())?)?;
-        let is_write = matches!(request.detail.asks(), Some(Op::Write { .. }));
-        (is_write && request.to == failover.old && hit.message.to.is_node())
-            .then_some((hit, request))
-    })?;
+/// Returns whether a node has acted as leader from the fault to the end of the trace.
+fn has_never_stepped_down(trace: &Trace<'_>, leader: Address) -> bool {
+    let has_changed_role = trace.since_fault().protocol_events().any(|(record, event)| {
+        record.who == Some(leader)
+            && matches!(event, ProtocolEvent::Role { role, .. } if !role.is_alone())
+    });
+    trace.cluster.leadership == Leadership::Stable
+        && !has_changed_role
+        && trace.cluster.leaders.iter().any(|(node, _)| *node == leader)
+}
+
+/// Returns a write that the old leader tries to replicate, and never acknowledges.
+fn uncommitted_write(trace: &Trace<'_>, failover: &Failover) -> Option<KeyEvent> {
+    let leader = failover.old_leader;
+    let (replication, write) = hits::affected_messages(trace)
+        .map(|affected| affected.message)
+        .take_while(|message| message.record.id < failover.suspicion.record())
+        .find_map(|message| Some((message, replicated_write(trace, message, leader)?)))?;
+
     let topic = trace.topic(write.record);
     let is_acknowledged = trace.all().after(write.record).sent().any(|message| {
-        message.from == failover.old
-            && message.detail.answers() == Some(Outcome::Written)
-            && trace.topic(message.record) == topic
+        message.from == leader && message.is_write_ack() && trace.topic(message.record) == topic
     });
     if is_acknowledged {
         return None;
     }
-    Some(trace.showing(hit.message, Fact::CannotCommit { client: write.from }))
+    Some(trace.event_showing(replication, Fact::CannotCommit { client: write.from }))
+}
+
+/// Returns the client's write request, if that is why `leader` sends this message to another node.
+fn replicated_write<'a>(
+    trace: &Trace<'a>,
+    message: Message<'_>,
+    leader: Address,
+) -> Option<Message<'a>> {
+    let cause = trace.trigger(trace.session.record(message.send_id())?)?;
+    let is_write = matches!(cause.request(), Some(Op::Write { .. }));
+    (is_write && cause.to == leader && message.to.is_node()).then_some(cause)
 }

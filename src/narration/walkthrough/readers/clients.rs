@@ -1,259 +1,311 @@
-//! What a fault does to requests. These readers serve every protocol that has clients.
+//! Finds the key events that show what a fault does to a client's request, in any protocol.
+//!
+//! For example: a response is lost, the client retries, and the node recognises the duplicate. Each
+//! pattern's function returns `None` if the trace does not have it.
+//!
+//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
+//! that shows it. A *topic* is the request, election or other activity that a record belongs to,
+//! and an event's topic decides which messages the screen shows. A message is *affected* if the
+//! fault drops, delays or alters it.
 
 use std::cmp::Reverse;
 
-use super::failover::abandoned_leader;
-use super::hits::{self, HITS_MAX, Hit};
-use super::{CANDIDATES_MAX, Events};
+use super::CANDIDATES_MAX;
+use super::failover::suspected_leader;
+use super::hits::{AFFECTED_MAX, AffectedMessage, affected_messages};
 use crate::faults::FaultSpec;
 use crate::lab::assessment::Leadership;
 use crate::lab::session::request_log::Status;
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::narration::shots::Topic;
 use crate::narration::walkthrough::fact::Harm;
 use crate::narration::walkthrough::requests::Request;
 use crate::narration::walkthrough::trace::{Message, Trace};
 use crate::narration::walkthrough::{Assumption, Fact, KeyEvent};
 use crate::protocols::message_facts::Purpose;
-use crate::sim::collections::Sort;
-use crate::sim::{
-    Address, ClientReport, DecisionKind as D, DropReason, EventKind, Outcome, Record,
-};
+use crate::sim::{Address, ClientReport, DecisionKind, DropReason, EventKind, Outcome, Record};
 
-/// The `suffering` of a request that is served too late.
-const SLOW: u8 = 2;
+/// How badly a finished request has fared, from best to worst.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Impact {
+    Unharmed,
+    /// It was served in time, but only after a retry.
+    Retried,
+    Slow,
+    Failed,
+}
 
-/// Ranks a finished request by how much its client has suffered.
-fn suffering(trace: &Trace<'_>, request: &Request<'_>) -> Option<u8> {
-    let latency = request.end?.at.since(request.called.at);
+/// A finished request, with one of its messages that the fault has affected.
+struct AffectedRequest<'a> {
+    request: &'a Request<'a>,
+    affected: AffectedMessage<'a>,
+    impact: Impact,
+}
+
+/// The fault affects a message of a request, which then fails, is late, or succeeds all the same.
+pub(super) fn affected_request(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let AffectedRequest { request, affected, .. } = worst_request(trace)?;
+    let mut first = affected.event(trace);
+
+    // A node times out because of another node's message, and not because of the client's. So if a
+    // timeout follows, start with an affected message between nodes instead.
+    if !affected.message.is_between_nodes()
+        && let Some(timeout) = node_timeout(trace, &first, request)
+    {
+        let between_nodes = affected_messages(trace)
+            .take_while(|other| other.message.record.id < timeout.record())
+            .find(|other| other.message.is_between_nodes() && other.topic(trace) == first.topic)?;
+        first = between_nodes.event(trace);
+    }
+    follow_request(trace, first, request)
+}
+
+/// A write waits for a slow or stalled disk.
+pub(super) fn pending_write(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let disk_writes = trace.since_fault().iter().filter(|record| {
+        matches!(record.what, EventKind::Saved { .. }) && !trace.is_at_peer(record)
+    });
+    disk_writes.take(CANDIDATES_MAX).find_map(|disk_write| {
+        let request = trace.requests.get(trace.topic(disk_write))?;
+        if !request.is_write || request.end?.id < disk_write.id {
+            return None;
+        }
+        // If another fault is active too, that one may be what has harmed the request.
+        if trace.has_concurrent_fault && impact(trace, request)? >= Impact::Slow {
+            return None;
+        }
+        follow_request(trace, trace.event_with_causes(disk_write, Fact::WaitsForDisk)?, request)
+    })
+}
+
+/// A write takes effect but its response is lost, so the client sends it again.
+pub(super) fn lost_response(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    if clients_wait_for_several_replicas(trace) {
+        return None;
+    }
+    affected_messages(trace)
+        .filter(|affected| affected.harm == Harm::Dropped && affected.message.is_write_ack())
+        .take(CANDIDATES_MAX)
+        .find_map(|affected| duplicate_after(trace, affected.message))
+}
+
+/// Returns the loss of an acknowledgement, the client's retry, and how a node treats the duplicate.
+fn duplicate_after(trace: &Trace<'_>, lost_ack: Message<'_>) -> Option<Vec<KeyEvent>> {
+    let loss = trace.event_showing(lost_ack, Fact::LosesResponse { client: lost_ack.to });
+    let request = trace.requests.get(loss.topic)?;
+    let retry = retry_after(trace, request, lost_ack.record)?;
+    let (duplicate, decision) = trace.since_fault().decisions().find(|(record, decision)| {
+        matches!(decision, DecisionKind::IgnoresDuplicate | DecisionKind::AppliesAgain)
+            && trace.topic(record) == loss.topic
+    })?;
+    // The lost response may itself have been one to a duplicate.
+    if duplicate.id < retry.record() {
+        return None;
+    }
+
+    let fact = match decision {
+        DecisionKind::IgnoresDuplicate => Fact::RecognisesDuplicate,
+        _ => Fact::Decision(decision),
+    };
+    Some(vec![loss, retry, trace.event_with_causes(duplicate, fact)?])
+}
+
+/// A node fails a client, while its peers and the monitor still get its messages.
+pub(super) fn gray_failure(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let AffectedRequest { request, affected, .. } = worst_request(trace)?;
+    let Message { record, from, to, .. } = affected.message;
+    let node = if from.is_node() { from } else { to };
+    let is_dropped = matches!(trace.fault.fault.spec.inner(), FaultSpec::Gray { .. })
+        && affected.harm == Harm::Dropped;
+    let first = if is_dropped {
+        trace.event_showing(affected.message, Fact::DropsRequest { client: from }).with_node(node)
+    } else {
+        affected.event(trace)
+    };
+
+    let mut events = vec![first, request_end(trace, request)?];
+    events.extend(heartbeat(trace, node, record).or_else(|| retry_after(trace, request, record)));
+    events.extend(health_check(trace, node, record));
+    events.sort_by_key(KeyEvent::record);
+    Some(events)
+}
+
+/// Returns the next heartbeat of a node, if it is the leader and is never replaced.
+fn heartbeat(trace: &Trace<'_>, node: Address, start: &Record) -> Option<KeyEvent> {
+    let (leader, _) = trace.cluster.leaders.first()?;
+    if trace.fault.failover.is_some() || *leader != node {
+        return None;
+    }
+    let heartbeat = trace.all().after(start).delivered().find(|message| {
+        message.from == node
+            && message.send_id() > start.id
+            && message.facts().purpose == Purpose::Heartbeat
+    })?;
+    Some(trace.event_showing(heartbeat, Fact::KeepsLeader { leader: node }))
+}
+
+/// Returns the monitor's alarm about a node or, if there is none, the node's next reply to a ping.
+pub(super) fn health_check(trace: &Trace<'_>, member: Address, start: &Record) -> Option<KeyEvent> {
+    let alarm = trace.since_fault().iter().find(|record| match record.what {
+        EventKind::Client(ClientReport::Judged { node, healthy, .. }) => node == member && !healthy,
+        _ => false,
+    });
+    if let Some(alarm) = alarm {
+        let event = trace.event(alarm, Fact::RaisesAlarm { member })?;
+        return Some(event.with_topic(Topic::Background));
+    }
+
+    let pong = trace.all().after(start).delivered().find(|message| {
+        message.from == member
+            && matches!(message.to, Address::Monitor(_))
+            && message.response().is_none()
+    })?;
+    Some(trace.event_showing(pong, Fact::AnswersPing))
+}
+
+/// A full queue drops a request, its client retries, a node suspects the busy leader, and the
+/// client gives up.
+pub(super) fn overload(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let overflows = trace.since_fault().lost().filter(|message| {
+        matches!(message.drop_reason(), Some(DropReason::Overflow | DropReason::Shed))
+            && matches!(message.from, Address::Client(_))
+    });
+    // Prefer a request that goes on to time out.
+    let (overflow, request) = overflows
+        .take(AFFECTED_MAX)
+        .filter_map(|message| Some((message, trace.requests.get(trace.topic(message.record))?)))
+        .min_by_key(|(_, request)| !has_timed_out(request))?;
+
+    let mut events = vec![trace.event_showing(overflow, Fact::FillsQueue).with_node(overflow.to)];
+    events.extend(retry_after(trace, request, overflow.record));
+    events.extend(false_suspicion(trace, overflow.record));
+    if has_timed_out(request) {
+        events.extend(request_end(trace, request));
+    }
+    events.sort_by_key(KeyEvent::record);
+    Some(events)
+}
+
+fn has_timed_out(request: &Request<'_>) -> bool {
+    request.end.is_some() && request.outcome.is_none()
+}
+
+/// Returns the first timeout after `start` in which a node suspects a leader that is running.
+fn false_suspicion(trace: &Trace<'_>, start: &Record) -> Option<KeyEvent> {
+    trace.all().after(start).decisions().find_map(|(record, decision)| {
+        let leader = suspected_leader(decision)?;
+        if record.who == Some(leader) || !trace.is_running(leader, record.at) {
+            return None;
+        }
+        trace.event(record, Fact::Suspects { member: leader, is_running: true })
+    })
+}
+
+/// Returns the affected request that fares worst, because a lucky one would hide the failure.
+/// Returns `None` if something other than the affected message may be to blame.
+fn worst_request<'a>(trace: &'a Trace<'a>) -> Option<AffectedRequest<'a>> {
+    let candidates = affected_messages(trace).take(AFFECTED_MAX).filter_map(|affected| {
+        let request = trace.requests.get(affected.topic(trace))?;
+        if request.end?.id < affected.message.record.id {
+            return None;
+        }
+        Some(AffectedRequest { request, affected, impact: impact(trace, request)? })
+    });
+    // Prefer the worst impact, then a request that began after the fault, then a write. Unlike
+    // `max_by_key`, this takes the earliest of equals.
+    let worst = candidates.min_by_key(|AffectedRequest { request, impact, .. }| {
+        let began_after_fault = request.start.id > trace.fault.injected;
+        Reverse((*impact, began_after_fault, request.is_write))
+    })?;
+
+    // If another fault is active too, that one may be what has harmed the request.
+    if trace.has_concurrent_fault && worst.impact >= Impact::Slow {
+        return None;
+    }
+    // One message between nodes does not explain a request that an election has interrupted. Nor
+    // does one client message explain any harm if the client waits for several replicas.
+    let has_other_cause = if worst.affected.message.is_between_nodes() {
+        let while_open = trace.all().after(worst.request.start).up_to(worst.request.end?);
+        trace.cluster.leadership == Leadership::Stable && while_open.has_election()
+    } else {
+        worst.impact > Impact::Unharmed && clients_wait_for_several_replicas(trace)
+    };
+    if has_other_cause { None } else { Some(worst) }
+}
+
+/// Returns `None` if the request is still open, or is neither a success nor a failure.
+fn impact(trace: &Trace<'_>, request: &Request<'_>) -> Option<Impact> {
+    let latency = request.end?.at.since(request.start.at);
     match trace.session.requests().contract.status(request.outcome, latency) {
         Status::Declined => None,
         // A refusal may also be late, and is then neither a success nor a failure.
         Status::Slow if request.outcome == Some(Outcome::Refused) => None,
-        Status::Ok => Some(u8::from(!request.retries.is_empty())),
-        Status::Slow => Some(SLOW),
-        Status::Rejected | Status::TimedOut | Status::Abandoned => Some(SLOW + 1),
+        Status::Ok if request.retries.is_empty() => Some(Impact::Unharmed),
+        Status::Ok => Some(Impact::Retried),
+        Status::Slow => Some(Impact::Slow),
+        Status::Rejected | Status::TimedOut | Status::Abandoned => Some(Impact::Failed),
     }
 }
 
-/// Returns the first hit on the request that fares worst. A lucky one would hide the failure.
-fn worst<'a>(trace: &'a Trace<'a>) -> Option<(Hit<'a>, &'a Request<'a>)> {
-    let ranked = hits::all(trace).take(HITS_MAX).filter_map(|hit| {
-        let request = trace.requests.get(hit.topic(trace))?;
-        if request.end?.id < hit.message.record.id {
-            return None;
-        }
-        let is_new = request.called.id > trace.fault.injected;
-        Some(((suffering(trace, request)?, is_new, request.is_write), hit, request))
-    });
-    let ((suffered, ..), hit, request) = ranked.min_by_key(|(rank, ..)| Reverse(*rank))?;
-    // With another fault or an election in the way, the hit need not be what has held it up.
-    let course = trace.all().after(request.called).up_to(request.end?);
-    let is_disrupted = hit.message.is_between_nodes()
-        && trace.cluster.leadership == Leadership::Stable
-        && course.has_election();
-    let is_one_of_many = suffered > 0 && !hit.message.is_between_nodes() && asks_all(trace);
-    if suffered >= SLOW && trace.has_rival || is_disrupted || is_one_of_many {
-        return None;
-    }
-    Some((hit, request))
+/// Returns whether this is a Byzantine quorum protocol, where no one response decides a request.
+fn clients_wait_for_several_replicas(trace: &Trace<'_>) -> bool {
+    let Some(experiments) = ProtocolExperiments::of(trace.session) else { return false };
+    trace.cluster.voting.is_some()
+        && experiments.assumes.iter().any(|assumed| assumed.that == Assumption::FewLies)
 }
 
-/// Returns whether a client waits for several replicas, so that no one message decides its request.
-fn asks_all(trace: &Trace<'_>) -> bool {
-    let assumed = Tour::of(trace.session).map_or(&[][..], |tour| &tour.assumes);
-    trace.cluster.voting.is_some() && assumed.iter().any(|bound| bound.that == Assumption::FewLies)
-}
-
-fn ending(trace: &Trace<'_>, request: &Request<'_>) -> Option<KeyEvent> {
-    let end = request.end?;
-    let after = end.at.since(request.called.at);
-    let fact = match request.outcome {
-        Some(Outcome::Read(_) | Outcome::Written) => {
-            let without = trace.silent_targets(request.called, end);
-            let is_unharmed = suffering(trace, request) == Some(0);
-            Fact::Served { is_write: request.is_write, is_unharmed, after, without }
-        }
-        Some(_) => Fact::Rejected,
-        None => {
-            let shown = request.retries.iter().map(|attempt| attempt.sent()).collect();
-            return Some(KeyEvent { shown, ..trace.event(end, Fact::GivesUp { after })? });
-        }
-    };
-    trace.prompted(end, fact)
-}
-
-fn retry(trace: &Trace<'_>, attempt: Message<'_>) -> KeyEvent {
-    trace.showing(attempt, Fact::Retries)
-}
-
-fn retry_after(trace: &Trace<'_>, request: &Request<'_>, record: &Record) -> Option<KeyEvent> {
-    let attempt = request.retries.iter().find(|attempt| attempt.record.id > record.id)?;
-    Some(retry(trace, *attempt))
-}
-
-/// Returns the first timeout of a node in a request's topic, from a record to the request's end.
-fn timeout_after(trace: &Trace<'_>, first: &KeyEvent, request: &Request<'_>) -> Option<KeyEvent> {
-    let start = trace.session.record(first.record())?;
-    let mut decisions = trace.all().after(start).up_to(request.end?).decisions();
-    let (record, decision) = decisions.find(|(record, decision)| {
-        matches!(decision, D::TimesOut(..)) && trace.topic(record) == first.topic
-    })?;
-    trace.event(record, Fact::Decision(decision))
-}
-
-/// Tells what becomes of a request after its `first` event: a node's timeout, a retry, and its end.
-fn course(trace: &Trace<'_>, first: KeyEvent, request: &Request<'_>) -> Events {
-    let start = trace.session.record(first.record())?;
-    let timeout = timeout_after(trace, &first, request);
-    let end = ending(trace, request)?;
+/// Returns a request's `first` event, and what follows: a node's timeout, a retry and the end.
+fn follow_request(
+    trace: &Trace<'_>,
+    first: KeyEvent,
+    request: &Request<'_>,
+) -> Option<Vec<KeyEvent>> {
+    let start = trace.record_of(&first)?;
+    let timeout = node_timeout(trace, &first, request);
+    let end = request_end(trace, request)?;
     // A retry has no part in an abort.
     let is_aborted = timeout.is_some() && matches!(end.fact, Fact::Rejected);
+
     let mut events = vec![first, end];
     events.extend(timeout);
     if !is_aborted {
         events.extend(retry_after(trace, request, start));
     }
-    events.order_by_key(KeyEvent::record);
+    events.sort_by_key(KeyEvent::record);
     Some(events)
 }
 
-/// The fault hits a message of a request, which then fails, is late, or succeeds all the same.
-pub(super) fn hit_request(trace: &Trace<'_>) -> Events {
-    let (hit, request) = worst(trace)?;
-    let mut first = hit.event(trace);
-    // A node times out on what another node does not send, whatever became of the client's attempts.
-    if !hit.message.is_between_nodes()
-        && let Some(timeout) = timeout_after(trace, &first, request)
-    {
-        let mut earlier =
-            hits::all(trace).take_while(|other| other.message.record.id < timeout.record());
-        let between = earlier
-            .find(|other| other.message.is_between_nodes() && other.topic(trace) == first.topic);
-        first = between?.event(trace);
-    }
-    course(trace, first, request)
+/// Returns the first timeout of a node in the topic of `first`, up to the request's end.
+fn node_timeout(trace: &Trace<'_>, first: &KeyEvent, request: &Request<'_>) -> Option<KeyEvent> {
+    let mut timeouts = trace.all().after(trace.record_of(first)?).up_to(request.end?).timeouts();
+    let (record, kind) = timeouts.find(|(record, _)| trace.topic(record) == first.topic)?;
+    trace.event(record, Fact::Decision(kind))
 }
 
-/// A write waits for a slow or stalled disk.
-pub(super) fn pending_write(trace: &Trace<'_>) -> Events {
-    let saves = trace.since_fault().iter().filter(|record| {
-        matches!(record.what, EventKind::Saved { .. }) && !trace.is_at_peer(record)
-    });
-    saves.take(CANDIDATES_MAX).find_map(|saved| {
-        let request = trace.requests.get(trace.topic(saved))?;
-        if !request.is_write || request.end?.id < saved.id {
-            return None;
+fn retry_after(trace: &Trace<'_>, request: &Request<'_>, start: &Record) -> Option<KeyEvent> {
+    let retry = request.retries.iter().find(|retry| retry.record.id > start.id)?;
+    Some(trace.event_showing(*retry, Fact::Retries))
+}
+
+/// Returns the event in which a request is served, is rejected or times out.
+fn request_end(trace: &Trace<'_>, request: &Request<'_>) -> Option<KeyEvent> {
+    let end = request.end?;
+    let latency = end.at.since(request.start.at);
+    match request.outcome {
+        Some(Outcome::Read(_) | Outcome::Written) => {
+            let served = Fact::Served {
+                is_write: request.is_write,
+                is_unharmed: impact(trace, request) == Some(Impact::Unharmed),
+                after: latency,
+                without: trace.silent_targets(request.start, end),
+            };
+            trace.event_with_causes(end, served)
         }
-        if trace.has_rival && suffering(trace, request)? >= SLOW {
-            return None;
+        Some(_) => trace.event_with_causes(end, Fact::Rejected),
+        None => {
+            let mut event = trace.event(end, Fact::GivesUp { after: latency })?;
+            event.shown = request.retries.iter().map(|retry| retry.send_id()).collect();
+            Some(event)
         }
-        course(trace, trace.prompted(saved, Fact::WaitsForDisk)?, request)
-    })
-}
-
-/// A write takes effect but its response is lost, so the client sends it again.
-pub(super) fn lost_response(trace: &Trace<'_>) -> Events {
-    if asks_all(trace) {
-        return None;
     }
-    let responses = hits::all(trace).filter(|hit| {
-        hit.harm == Harm::Dropped && hit.message.detail.answers() == Some(Outcome::Written)
-    });
-    responses.take(CANDIDATES_MAX).find_map(|Hit { message, .. }| {
-        let lost = trace.showing(message, Fact::LosesResponse { client: message.to });
-        let request = trace.requests.get(lost.topic)?;
-        let attempt = request.retries.iter().find(|attempt| attempt.record.id > lost.record())?;
-        let (repeated, decision) = trace.since_fault().decisions().find(|(record, decision)| {
-            matches!(decision, D::IgnoresDuplicate | D::AppliesAgain)
-                && trace.topic(record) == lost.topic
-        })?;
-        // The lost response may itself have been one to a duplicate.
-        if repeated.id < attempt.record.id {
-            return None;
-        }
-        let fact = match decision {
-            D::IgnoresDuplicate => Fact::RecognisesDuplicate,
-            _ => Fact::Decision(decision),
-        };
-        Some(vec![lost, retry(trace, *attempt), trace.prompted(repeated, fact)?])
-    })
-}
-
-/// A node fails a client, while its peers and the monitor go on hearing from it.
-pub(super) fn gray_failure(trace: &Trace<'_>) -> Events {
-    let (hit, request) = worst(trace)?;
-    let Message { record, from, to, .. } = hit.message;
-    let node = if from.is_node() { from } else { to };
-    let is_dropped = matches!(trace.fault.fault.spec.inner(), FaultSpec::Gray { .. })
-        && hit.harm == Harm::Dropped;
-    let first = if is_dropped {
-        trace.showing(hit.message, Fact::DropsRequest { client: from }).by(node)
-    } else {
-        hit.event(trace)
-    };
-    let mut events = vec![first, ending(trace, request)?];
-    events.extend(heartbeat(trace, node, record).or_else(|| retry_after(trace, request, record)));
-    events.extend(health_check(trace, node, record));
-    events.order_by_key(KeyEvent::record);
-    Some(events)
-}
-
-/// Tells the next heartbeat of a leader that is never replaced.
-fn heartbeat(trace: &Trace<'_>, leader: Address, after: &Record) -> Option<KeyEvent> {
-    if trace.fault.failover.is_some() || trace.cluster.leaders.first()?.0 != leader {
-        return None;
-    }
-    let heartbeat = trace.all().after(after).arrived().find(|message| {
-        message.from == leader
-            && message.sent() > after.id
-            && message.facts().purpose == Purpose::Heartbeat
-    })?;
-    Some(trace.showing(heartbeat, Fact::KeepsLeader { leader }))
-}
-
-/// Tells the monitor's alarm about a node or, if there is none, the next ping that the node answers.
-pub(super) fn health_check(trace: &Trace<'_>, member: Address, after: &Record) -> Option<KeyEvent> {
-    let alarm = trace.since_fault().iter().find(|record| {
-        matches!(record.what, EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) if node == member)
-    });
-    if let Some(alarm) = alarm {
-        return Some(trace.event(alarm, Fact::RaisesAlarm { member })?.about(Topic::Background));
-    }
-    let pong = trace.all().after(after).arrived().find(|message| {
-        message.from == member
-            && matches!(message.to, Address::Monitor(_))
-            && message.detail.answers().is_none()
-    })?;
-    Some(trace.showing(pong, Fact::AnswersPing))
-}
-
-/// A full queue drops a request, its client retries, a node suspects the busy leader, and the
-/// client gives up.
-pub(super) fn overload(trace: &Trace<'_>) -> Events {
-    let overflows = trace.since_fault().lost().filter(|message| {
-        matches!(
-            message.record.what,
-            EventKind::Withheld { why: DropReason::Overflow | DropReason::Shed, .. }
-        ) && matches!(message.from, Address::Client(_))
-    });
-    let dropped = overflows
-        .take(HITS_MAX)
-        .filter_map(|message| Some((message, trace.requests.get(trace.topic(message.record))?)));
-    let is_given_up = |request: &Request<'_>| request.end.is_some() && request.outcome.is_none();
-    let (overflow, request) = dropped.min_by_key(|(_, request)| !is_given_up(request))?;
-    let mut events = vec![trace.showing(overflow, Fact::FillsQueue).by(overflow.to)];
-    events.extend(retry_after(trace, request, overflow.record));
-    events.extend(trace.all().after(overflow.record).decisions().find_map(|(record, decision)| {
-        let member = abandoned_leader(decision)?;
-        if record.who == Some(member) || !trace.is_running(member, record.at) {
-            return None;
-        }
-        trace.event(record, Fact::Suspects { member, is_running: true })
-    }));
-    if is_given_up(request) {
-        events.extend(ending(trace, request));
-    }
-    events.order_by_key(KeyEvent::record);
-    Some(events)
 }

@@ -1,8 +1,17 @@
-//! The messages that a fault loses, delays or alters. One of them opens most walkthroughs.
+//! Finds the messages that a fault *affects*: those that it drops, delays or alters.
+//!
+//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
+//! that shows it. Most walkthroughs start with an affected message, as a `Fact::AffectsMessage`. A
+//! message's *topic* is what it is about, such as a request or an instance of agreement. A *target*
+//! is a node that the fault was injected into.
+//!
+//! `affected_messages` lists them all. `cause_of_timeout` and `leading_to_violation` pick the one
+//! that explains a later event. `decided_anyway` and `harmless_false_message` follow one that does
+//! no harm.
 
 use std::collections::BTreeMap;
 
-use super::{CANDIDATES_MAX, Events};
+use super::CANDIDATES_MAX;
 use crate::lab::assessment::FaultEffect;
 use crate::lab::session::conflicts::claim;
 use crate::lab::trace_queries::{exchanges, topics};
@@ -12,194 +21,276 @@ use crate::narration::walkthrough::trace::{Message, Trace};
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::oracles::Finding;
 use crate::protocols::message_facts::Purpose;
-use crate::sim::{
-    Address, DecisionKind as D, DropReason, EventId, EventKind, ProtocolEvent as P, Record,
-};
+use crate::sim::{Address, DropReason, EventId, EventKind, ProtocolEvent, Record, Span};
 
 /// A message is late if it takes more than this many times as long as the slowest usual one.
 const LATE_HOPS: u64 = 2;
-/// The most hits whose topic is looked up in a search for the most telling one.
-pub(super) const HITS_MAX: usize = 300;
+/// The most affected messages whose topic is looked up in one search.
+pub(super) const AFFECTED_MAX: usize = 300;
 
 #[derive(Clone, Copy)]
-pub(super) struct Hit<'a> {
+pub(super) struct AffectedMessage<'a> {
     pub message: Message<'a>,
     pub harm: Harm,
 }
 
-/// The first receiver, message and value of each claim, by sender, kind of message and instance.
-type Claims = BTreeMap<(Address, &'static str, Vec<u64>), (Address, EventId, u64)>;
+/// The first message in which a node states a value for an instance of consensus.
+struct FirstClaim {
+    receiver: Address,
+    send_id: EventId,
+    value: u64,
+}
 
-impl Hit<'_> {
+/// The first claims, by sender, kind of message and instance.
+type FirstClaims = BTreeMap<(Address, &'static str, Vec<u64>), FirstClaim>;
+
+/// The wait of a node that has timed out.
+struct ExpiredWait<'a> {
+    trace: &'a Trace<'a>,
+    timeout: &'a KeyEvent,
+    /// The record in which the timer fires.
+    expiry: &'a Record,
+    /// The record in which the timer was set.
+    timer_start: EventId,
+    /// The last delivery from a faulty node, or the start of the timer if that is earlier.
+    silence_start: EventId,
+}
+
+impl AffectedMessage<'_> {
     pub fn topic(self, trace: &Trace<'_>) -> Topic {
         trace.topic(self.message.record)
     }
 
     pub fn event(self, trace: &Trace<'_>) -> KeyEvent {
         let Message { from, to, .. } = self.message;
-        let fact = Fact::Hit { sent: self.message.sent(), from, to, harm: self.harm };
-        trace.showing(self.message, fact)
+        let fact = Fact::AffectsMessage { sent: self.message.send_id(), from, to, harm: self.harm };
+        trace.event_showing(self.message, fact)
     }
 }
 
-/// Lists the hits on the messages of nodes and clients, oldest first.
-pub(super) fn all<'a>(trace: &'a Trace<'_>) -> impl Iterator<Item = Hit<'a>> {
-    let mut claims = Claims::new();
-    trace.since_fault().iter().filter_map(Message::of).filter_map(move |message| {
-        let is_probe =
-            [message.from, message.to].iter().any(|end| matches!(end, Address::Monitor(_)));
-        if is_probe || message.from == message.to {
-            return None;
+/// Lists the affected messages of nodes and clients, oldest first.
+pub(super) fn affected_messages<'a>(
+    trace: &'a Trace<'_>,
+) -> impl Iterator<Item = AffectedMessage<'a>> {
+    let mut messages = trace
+        .since_fault()
+        .iter()
+        .filter_map(Message::of)
+        .filter(|message| message.from != message.to && !is_health_check(*message));
+    let mut first_claims = FirstClaims::new();
+    std::iter::from_fn(move || {
+        for message in messages.by_ref() {
+            if let Some(harm) = harm(trace, message, &mut first_claims) {
+                return Some(AffectedMessage { message, harm });
+            }
         }
-        Some(Hit { message, harm: harm(trace, message, &mut claims)? })
+        None
     })
 }
 
-fn harm(trace: &Trace<'_>, message: Message<'_>, claims: &mut Claims) -> Option<Harm> {
+fn is_health_check(message: Message<'_>) -> bool {
+    matches!(message.from, Address::Monitor(_)) || matches!(message.to, Address::Monitor(_))
+}
+
+/// Returns what the fault does to a message in this record, if anything.
+///
+/// A message has one record for its sending, and one for its delivery or loss (`Withheld`). Each
+/// kind of harm is detected in only one of them.
+fn harm(trace: &Trace<'_>, message: Message<'_>, first_claims: &mut FirstClaims) -> Option<Harm> {
     use FaultEffect as E;
-    let fault = &trace.fault.fault;
+    let fault_id = trace.fault.fault.id;
     let is_inbound = trace.is_target(message.to);
     let is_outbound = trace.is_target(message.from);
     match (&message.record.what, trace.fault.effect) {
-        (EventKind::Withheld { why: DropReason::Fault(id), .. }, _) if *id == fault.id => {
+        (EventKind::Withheld { why: DropReason::Fault(id), .. }, _) if *id == fault_id => {
             Some(if trace.fault.is_partition() { Harm::Partitioned } else { Harm::Dropped })
         }
         (EventKind::Withheld { why: DropReason::Down, .. }, E::NodesDown) if is_inbound => {
             Some(Harm::ReceiverDown)
         }
-        (EventKind::Sent { .. }, E::Paused) if is_inbound => {
-            (!trace.is_running(message.to, message.record.at)).then_some(Harm::ReceiverPaused)
+        (EventKind::Sent { .. }, E::Paused)
+            if is_inbound && !trace.is_running(message.to, message.record.at) =>
+        {
+            Some(Harm::ReceiverPaused)
         }
         (EventKind::Delivered { .. }, E::DelayedMessages | E::DelayedRequests)
             if is_inbound || is_outbound =>
         {
-            let took = message.record.at.since(trace.session.record(message.sent())?.at);
-            (took.0 > LATE_HOPS * trace.session.hop().0).then_some(Harm::Late(took))
+            let latency = message.record.at.since(trace.session.record(message.send_id())?.at);
+            (latency > trace.hops(LATE_HOPS)).then_some(Harm::Late(latency))
         }
         (EventKind::Delivered { .. }, E::ConflictingMessages) if is_outbound => {
-            let (instance, value) = claim(trace.session.facts(), message.detail)?;
-            let key = (message.from, message.detail.kind.name, instance);
-            let (other, sent, told) =
-                *claims.entry(key).or_insert((message.to, message.sent(), value));
-            (told != value && other != message.to).then_some(Harm::Contradicts { other, sent })
+            contradiction(trace, message, first_claims)
         }
         (EventKind::Sent { .. }, E::FalseMessages | E::CorruptData | E::StaleData) => {
-            let mut forgers = exchanges::forgers(trace.session, message.sent(), message.to);
-            forgers.any(|id| id == fault.id).then_some(Harm::Altered)
+            let mut forgers = exchanges::forgers(trace.session, message.send_id(), message.to);
+            forgers.any(|id| id == fault_id).then_some(Harm::Altered)
         }
         _ => None,
     }
 }
 
-/// Returns the hit that best explains a node's timeout: the longest delay, or else the last hit on
-/// a message to that node, and if possible on a proposal. It has to be part of that very wait.
-pub(super) fn before(trace: &Trace<'_>, reaction: &KeyEvent) -> Option<KeyEvent> {
-    let timer = topics::trigger(trace.session, reaction.record())?;
-    let armed = timer.because.first()?.id();
-    let mut arrivals = trace.all().up_to(timer).arrived();
-    let heard =
-        arrivals.rfind(|message| message.to == reaction.who && trace.is_target(message.from));
-    let silent_since = heard.map_or(armed, |message| message.record.id.min(armed));
-    let is_awaited = |hit: &Hit<'_>| {
-        let Message { record, from, to, .. } = hit.message;
-        // A node does not wait for news of an earlier height or view, nor for another's timeout.
-        if matches!(reaction.topic, Topic::Instance(..))
-            && (hit.topic(trace) != reaction.topic
-                || hit.message.facts().purpose == Purpose::Recovery)
-        {
-            return false;
-        }
-        if let Fact::Suspects { member, .. } = reaction.fact
-            && ![from, to].contains(&member)
-        {
-            return false;
-        }
-        if to == reaction.who {
-            return record.id >= silent_since;
-        }
-        // What the suspect does not get in time, it does not answer in time.
-        let is_probe =
-            trace.cluster.only_detects && timer.because.iter().any(|cause| cause.id() == record.id);
-        is_probe || matches!(hit.harm, Harm::Late(_)) && trace.is_target(to) && record.id >= armed
-    };
-    let earlier = all(trace).take_while(|hit| hit.message.record.id < reaction.record());
-    let earlier = earlier.filter(is_awaited);
-    let best = earlier.max_by_key(|hit| {
-        let delay = if let Harm::Late(took) = hit.harm { took.0 } else { 0 };
-        let Message { from, to, .. } = hit.message;
-        let is_proposal = (trace.session.facts().proposal)(hit.message.detail).is_some();
-        (
-            hit.message.is_between_nodes(),
-            delay,
-            to == reaction.who,
-            is_proposal,
-            from == reaction.who,
-        )
-    });
-    Some(best?.event(trace))
-}
-
-/// The fault hits a message of one instance of agreement, which another node still decides.
-pub(super) fn decided_anyway(trace: &Trace<'_>) -> Events {
-    let of_instances =
-        all(trace).take(HITS_MAX).filter(|hit| matches!(hit.topic(trace), Topic::Instance(..)));
-    of_instances.take(CANDIDATES_MAX).find_map(|hit| {
-        let mut later = peers_decisions(trace, hit.message.record);
-        let decided = later.find(|record| trace.topic(record) == hit.topic(trace))?;
-        let without = trace.silent_targets(trace.thread(decided).first()?, decided);
-        Some(vec![hit.event(trace), trace.event(decided, Fact::DecidesAnyway { without })?])
-    })
-}
-
-/// Lists the later records in which a node that the fault has not hit learns of a commit.
-fn peers_decisions<'a>(trace: &'a Trace<'_>, after: &Record) -> impl Iterator<Item = &'a Record> {
-    trace.all().after(after).iter().filter(|record| {
-        matches!(record.what, EventKind::Noted(P::Decided { .. })) && trace.is_at_peer(record)
-    })
-}
-
-/// A node sends a peer something false, which that may see through, and the cluster decides again.
-pub(super) fn harmless_lie(trace: &Trace<'_>) -> Events {
-    let lie = all(trace).find(|hit| hit.message.is_between_nodes())?;
-    let Message { record: mut last, from: sender, .. } = lie.message;
-    let mut events = vec![lie.event(trace)];
-    let check = trace.all().after(last).notes().find(|(record, note)| {
-        matches!(note, P::Contained { from, .. } | P::Accuses { culprit: from, .. } if *from == sender)
-            && trace.trigger(record).is_some_and(|message| message.sent() == lie.message.sent())
-    });
-    if let Some((record, _)) = check {
-        events.extend(trace.prompted(record, Fact::SeesThrough { sender }));
-        last = record;
+/// Compares a message with its sender's first claim about the same instance. If there is none, the
+/// message becomes that claim.
+fn contradiction(
+    trace: &Trace<'_>,
+    message: Message<'_>,
+    first_claims: &mut FirstClaims,
+) -> Option<Harm> {
+    let (instance, value) = claim(trace.session.facts(), message.detail)?;
+    let first = first_claims
+        .entry((message.from, message.detail.kind.name, instance))
+        .or_insert(FirstClaim { receiver: message.to, send_id: message.send_id(), value });
+    // An equivocation needs two different values and two different receivers.
+    if first.value == value || first.receiver == message.to {
+        return None;
     }
-    let same = peers_decisions(trace, last).find(|record| trace.topic(record) == lie.topic(trace));
-    let decided = same.or_else(|| peers_decisions(trace, last).next())?;
-    events.extend(trace.event(decided, Fact::DecidesAnyway { without: Vec::new() }));
+    Some(Harm::Contradicts { other: first.receiver, sent: first.send_id })
+}
+
+/// Returns the affected message that best explains a node's timeout: the longest delay, or else the
+/// last message to that node, if possible a proposal. It has to be part of that very wait.
+pub(super) fn cause_of_timeout(trace: &Trace<'_>, timeout: &KeyEvent) -> Option<KeyEvent> {
+    let wait = ExpiredWait::of(trace, timeout)?;
+    let candidates = affected_messages(trace)
+        .take_while(|affected| affected.message.record.id < timeout.record())
+        .filter(|affected| wait.depends_on(*affected));
+    let cause = candidates.max_by_key(|&AffectedMessage { message, harm }| {
+        let delay = if let Harm::Late(latency) = harm { latency } else { Span::ZERO };
+        let is_to_node = message.to == timeout.node;
+        let is_from_node = message.from == timeout.node;
+        (message.is_between_nodes(), delay, is_to_node, trace.is_proposal(message), is_from_node)
+    })?;
+    Some(cause.event(trace))
+}
+
+impl<'a> ExpiredWait<'a> {
+    fn of(trace: &'a Trace<'a>, timeout: &'a KeyEvent) -> Option<ExpiredWait<'a>> {
+        let expiry = topics::trigger(trace.session, timeout.record())?;
+        let timer_start = expiry.because.first()?.id();
+        let mut deliveries = trace.all().up_to(expiry).delivered();
+        let last_contact =
+            deliveries.rfind(|message| message.to == timeout.node && trace.is_target(message.from));
+        let silence_start =
+            last_contact.map_or(timer_start, |message| message.record.id.min(timer_start));
+        Some(ExpiredWait { trace, timeout, expiry, timer_start, silence_start })
+    }
+
+    /// Returns whether the node was waiting for this message, or for a reply to it.
+    fn depends_on(&self, affected: AffectedMessage<'_>) -> bool {
+        let ExpiredWait { trace, timeout, .. } = *self;
+        let message = affected.message;
+        let id = message.record.id;
+
+        // A node does not wait for news of an earlier height or view, nor for another's timeout.
+        if matches!(timeout.topic, Topic::Instance(..))
+            && (affected.topic(trace) != timeout.topic
+                || message.facts().purpose == Purpose::Recovery)
+        {
+            return false;
+        }
+        if let Fact::Suspects { member, .. } = timeout.fact
+            && !message.involves(member)
+        {
+            return false;
+        }
+        // A message to the waiting node counts if it falls within the silence.
+        if message.to == timeout.node {
+            return id >= self.silence_start;
+        }
+
+        // If the suspect does not get a message in time, it does not reply in time.
+        let is_failed_probe = trace.cluster.is_failure_detector
+            && self.expiry.because.iter().any(|cause| cause.id() == id);
+        let is_late_at_target = matches!(affected.harm, Harm::Late(_))
+            && trace.is_target(message.to)
+            && id >= self.timer_start;
+        is_failed_probe || is_late_at_target
+    }
+}
+
+/// The fault affects a message of one instance of agreement, which a healthy node still commits.
+pub(super) fn decided_anyway(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let candidates = affected_messages(trace)
+        .take(AFFECTED_MAX)
+        .filter(|affected| matches!(affected.topic(trace), Topic::Instance(..)));
+    candidates.take(CANDIDATES_MAX).find_map(|affected| {
+        let topic = affected.topic(trace);
+        let mut commits = peer_commits_after(trace, affected.message.record);
+        let commit = commits.find(|commit| trace.topic(commit) == topic)?;
+        let without = trace.silent_targets(trace.with_same_topic(commit).first()?, commit);
+        Some(vec![affected.event(trace), trace.event(commit, Fact::DecidesAnyway { without })?])
+    })
+}
+
+/// A node sends a peer a false message, which the peer may reject, and the cluster still commits.
+pub(super) fn harmless_false_message(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let affected = affected_messages(trace).find(|affected| affected.message.is_between_nodes())?;
+    let mut events = vec![affected.event(trace)];
+    let mut last_record = affected.message.record;
+    if let Some(rejection) = rejection_of(trace, affected.message) {
+        let sender = affected.message.from;
+        events.extend(trace.event_with_causes(rejection, Fact::RejectsFalseMessage { sender }));
+        last_record = rejection;
+    }
+
+    let topic = affected.topic(trace);
+    let commit = peer_commits_after(trace, last_record)
+        .find(|commit| trace.topic(commit) == topic)
+        .or_else(|| peer_commits_after(trace, last_record).next())?;
+    events.extend(trace.event(commit, Fact::DecidesAnyway { without: Vec::new() }));
     Some(events)
 }
 
-/// The fault hits a message of the topic in which a guarantee is violated, and a node may time out.
-pub(super) fn towards(trace: &Trace<'_>, violation: &Finding) -> Events {
+/// Returns the record in which the receiver rejects a message, or accuses its sender.
+fn rejection_of<'a>(trace: &'a Trace<'_>, message: Message<'_>) -> Option<&'a Record> {
+    trace.all().after(message.record).protocol_events().find_map(|(record, event)| {
+        let blamed = match *event {
+            ProtocolEvent::Contained { from, .. } => from,
+            ProtocolEvent::Accuses { culprit, .. } => culprit,
+            _ => return None,
+        };
+        let is_about_message =
+            blamed == message.from && trace.trigger(record)?.send_id() == message.send_id();
+        is_about_message.then_some(record)
+    })
+}
+
+/// Lists the records after `start` in which a node that the fault does not target commits.
+fn peer_commits_after<'a>(
+    trace: &'a Trace<'_>,
+    start: &Record,
+) -> impl Iterator<Item = &'a Record> {
+    trace.all().after(start).commits().filter(|commit| trace.is_at_peer(commit))
+}
+
+/// The fault affects a message of a topic that a violation is about, and a node may time out.
+pub(super) fn leading_to_violation(
+    trace: &Trace<'_>,
+    violation: &Finding,
+) -> Option<Vec<KeyEvent>> {
     let end = trace.session.record(violation.event)?;
-    let mut topics = vec![trace.topic(end)];
-    for id in &violation.evidence {
-        topics.extend(trace.session.record(*id).map(|record| trace.topic(record)));
-    }
+    let evidence = violation.evidence.iter().filter_map(|id| trace.session.record(*id));
+    let mut topics: Vec<Topic> = evidence.map(|record| trace.topic(record)).collect();
+    topics.push(trace.topic(end));
     topics.retain(|topic| *topic != Topic::Background);
-    let earlier = all(trace).take_while(|hit| hit.message.record.id < end.id);
-    let mut own = earlier.filter(|hit| topics.contains(&hit.topic(trace)));
-    // A partition hits both directions, but it is the isolated side that misses the most.
-    let hit = if trace.fault.is_partition() {
-        own.take(CANDIDATES_MAX).min_by_key(|hit| !trace.is_target(hit.message.to))?
+
+    let mut candidates = affected_messages(trace)
+        .take_while(|affected| affected.message.record.id < end.id)
+        .filter(|affected| topics.contains(&affected.topic(trace)));
+    // A partition affects both directions, but the isolated side misses the most. So prefer a
+    // message to a target.
+    let cause = if trace.fault.is_partition() {
+        candidates.take(CANDIDATES_MAX).min_by_key(|other| !trace.is_target(other.message.to))?
     } else {
-        own.next()?
+        candidates.next()?
     };
-    let mut events = vec![hit.event(trace)];
-    let mut decisions = trace.all().after(hit.message.record).up_to(end).decisions();
-    let timeout = decisions.find(|(record, decision)| {
-        matches!(decision, D::TimesOut(..)) && trace.topic(record) == events[0].topic
-    });
-    if let Some((record, decision)) = timeout {
-        events.extend(trace.event(record, Fact::Decision(decision)));
+
+    let mut events = vec![cause.event(trace)];
+    let topic = events[0].topic;
+    let mut timeouts = trace.all().after(cause.message.record).up_to(end).timeouts();
+    if let Some((timeout, kind)) = timeouts.find(|(record, _)| trace.topic(record) == topic) {
+        events.extend(trace.event(timeout, Fact::Decision(kind)));
     }
     Some(events)
 }

@@ -1,100 +1,115 @@
-//! The usual ways in which a fault leads to a stale read or a lost write.
+//! Finds the key events of the usual ways in which a fault leads to a stale read or a lost write.
+//!
+//! Each pattern's function returns `None` if the trace does not have it.
+//!
+//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
+//! that shows it. A *bad read* is one that returns a stale or wrong value, and `bad_read` is the
+//! record in which its client gets that value.
 
-use super::Events;
-use super::failover::{Failover, next_leader};
+use super::failover::{Failover, next_promotion};
 use crate::faults::FaultSpec;
 use crate::lab::assessment::properties;
 use crate::lab::trace_queries::repeated_write;
 use crate::narration::shots::Topic;
-use crate::narration::walkthrough::fact::{Comeback, Missed};
+use crate::narration::walkthrough::fact::{Missed, RecoveryKind};
 use crate::narration::walkthrough::trace::Trace;
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::oracles::Finding;
 use crate::oracles::errors::stale_write;
 use crate::oracles::failures::durable;
-use crate::sim::{
-    Awaited, CrashDurability, DecisionKind as D, EventKind, Outcome, ProcessState,
-    ProtocolEvent as P, Record,
-};
+use crate::sim::{Awaited, CrashDurability, DecisionKind, ProcessState, ProtocolEvent, Record};
 
-/// Reads the whole walkthrough, if the first `violation` is part of one of these.
-pub(super) fn steps(trace: &Trace<'_>, violation: &Finding) -> Events {
+/// Returns all key events, if the `violation` is part of one of the patterns below.
+pub(super) fn read(trace: &Trace<'_>, violation: &Finding) -> Option<Vec<KeyEvent>> {
     if !properties::is_bad_read(violation) {
-        return amnesia(trace);
+        return vote_after_wiped_disk(trace);
     }
-    let read = trace.session.record(violation.event)?;
-    let mut events = unfenced_write(trace, read)
-        .or_else(|| undone_write(trace, read))
-        .or_else(|| stale_leader(trace, read))?;
-    events.push(violates(trace, violation)?);
+    let bad_read = trace.session.record(violation.event)?;
+    let mut events = unfenced_write(trace, bad_read)
+        .or_else(|| reapplied_write(trace, bad_read))
+        .or_else(|| stale_leader(trace, bad_read))?;
+    events.push(trace.violation_event(violation)?);
     Some(events)
 }
 
-fn violates(trace: &Trace<'_>, finding: &Finding) -> Option<KeyEvent> {
-    trace.event(trace.session.record(finding.event)?, Fact::Violates(Box::new(finding.clone())))
-}
-
-/// The primary loses its lease to another, and a replica accepts its write all the same.
-fn unfenced_write(trace: &Trace<'_>, read: &Record) -> Events {
-    let server = trace.trigger(read)?.from;
+/// The primary loses its lease to another node, and a replica accepts its write all the same.
+fn unfenced_write(trace: &Trace<'_>, bad_read: &Record) -> Option<Vec<KeyEvent>> {
+    let server = trace.trigger(bad_read)?.from;
     let write = trace.violations().find(|finding| {
         let record = trace.session.record(finding.event);
         properties::is(finding, &[&stale_write::KIND])
-            && record.is_some_and(|record| record.id < read.id && record.who == Some(server))
+            && record.is_some_and(|record| record.id < bad_read.id && record.who == Some(server))
     })?;
-    let mut decisions = trace.since_fault().up_to(read).decisions();
-    let (freed, timeout) = decisions
-        .find(|(_, decision)| matches!(decision, D::TimesOut(Awaited::LeaseRenewal, _)))?;
-    let (granted, epoch) = next_leader(trace, freed).filter(|(won, _)| won.id < write.event)?;
+
+    let mut decisions = trace.since_fault().up_to(bad_read).decisions();
+    let (expiry, timeout) = decisions
+        .find(|(_, kind)| matches!(kind, DecisionKind::TimesOut(Awaited::LeaseRenewal, _)))?;
+    let grant = next_promotion(trace, expiry).filter(|grant| grant.record.id < write.event)?;
+
+    let frees_lease = Fact::FreesLease { holder: timeout.peer()? };
+    let gets_lease = Fact::GetsLease { epoch: grant.epoch };
     Some(vec![
-        trace.event(freed, Fact::FreesLease { holder: timeout.peer()? })?.about(Topic::Election),
-        trace.event(granted, Fact::GetsLease { epoch })?.about(Topic::Election),
-        violates(trace, write)?,
+        trace.event(expiry, frees_lease)?.with_topic(Topic::Election),
+        trace.event(grant.record, gets_lease)?.with_topic(Topic::Election),
+        trace.violation_event(write)?,
     ])
 }
 
-/// A retry is applied again, and the read returns its value.
-fn undone_write(trace: &Trace<'_>, read: &Record) -> Events {
-    let again = repeated_write::before(trace.session, read)?;
-    let topic = trace.topic(again);
+/// A response is lost, the retry is applied a second time, and the read returns its value.
+fn reapplied_write(trace: &Trace<'_>, bad_read: &Record) -> Option<Vec<KeyEvent>> {
+    let repeat = repeated_write::before(trace.session, bad_read)?;
+    let topic = trace.topic(repeat);
     let request = trace.requests.get(topic)?;
-    let attempt = request.retries.iter().rfind(|attempt| attempt.record.id < again.id)?;
-    let lost = trace.since_fault().up_to(attempt.record).lost().find(|message| {
-        message.detail.answers() == Some(Outcome::Written) && trace.topic(message.record) == topic
-    })?;
+    let retry = request.retries.iter().rfind(|retry| retry.record.id < repeat.id)?;
+    let mut losses = trace.since_fault().up_to(retry.record).lost();
+    let lost_ack =
+        losses.find(|message| message.is_write_ack() && trace.topic(message.record) == topic)?;
+
     Some(vec![
-        trace.showing(lost, Fact::LosesResponse { client: lost.to }),
-        trace.showing(*attempt, Fact::Retries),
-        trace.prompted(again, Fact::Decision(D::AppliesAgain))?,
+        trace.event_showing(lost_ack, Fact::LosesResponse { client: lost_ack.to }),
+        trace.event_showing(*retry, Fact::Retries),
+        trace.event_with_causes(repeat, Fact::Decision(DecisionKind::AppliesAgain))?,
     ])
 }
 
-/// Another leader takes over and commits a request, and then the old one serves the read.
-fn stale_leader(trace: &Trace<'_>, read: &Record) -> Events {
-    let Failover { old, suspicion, takeover, result } = Failover::find(trace)?;
-    let is_served_by_old = trace.trigger(read).is_some_and(|response| response.from == old);
-    (is_served_by_old && result.record() < read.id).then(|| vec![suspicion, takeover, result])
+/// A new leader commits a request, and then the old one serves the read.
+fn stale_leader(trace: &Trace<'_>, bad_read: &Record) -> Option<Vec<KeyEvent>> {
+    let Failover { old_leader, suspicion, takeover, result } = Failover::find(trace)?;
+    let server = trace.trigger(bad_read)?.from;
+    if server != old_leader || result.record() >= bad_read.id {
+        return None;
+    }
+    Some(vec![suspicion, takeover, result])
 }
 
 /// A node restarts with an empty disk, and its vote elects a leader that lacks a confirmed write.
-fn amnesia(trace: &Trace<'_>) -> Events {
-    let FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. } = trace.fault.fault.spec
-    else {
+fn vote_after_wiped_disk(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
+    let spec = &trace.fault.fault.spec;
+    if !matches!(spec, FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. }) {
         return None;
-    };
-    let lost = trace.violations().find(|finding| properties::is(finding, &[&durable::KIND]))?;
-    let restart = trace.since_fault().iter().find(|record| {
-        record.what == EventKind::Life(ProcessState::Up)
-            && record.who.is_some_and(|node| trace.is_target(node))
-    })?;
-    let (won, epoch) = next_leader(trace, restart).filter(|(won, _)| won.id <= lost.event)?;
-    let candidate = won.who.filter(|winner| Some(*winner) != restart.who)?;
-    let mut votes = trace.all().after(restart).up_to(won).noting(P::Voted { epoch, candidate });
-    let vote = votes.find(|record| record.who == restart.who)?;
-    let comes_back = Fact::ComesBack { how: Comeback::EmptyDisk, missed: Missed::Unknown };
+    }
+    let lost_write =
+        trace.violations().find(|finding| properties::is(finding, &[&durable::KIND]))?;
+    let restart =
+        trace.since_fault().entering(ProcessState::Up).find(|record| trace.is_at_target(record))?;
+
+    let promotion = next_promotion(trace, restart)?;
+    let candidate = promotion.record.who?;
+    // The election must precede the loss, and its winner must not be the wiped node itself.
+    if promotion.record.id > lost_write.event || Some(candidate) == restart.who {
+        return None;
+    }
+    let vote = trace
+        .all()
+        .after(restart)
+        .up_to(promotion.record)
+        .with_event(ProtocolEvent::Voted { epoch: promotion.epoch, candidate })
+        .find(|vote| vote.who == restart.who)?;
+
+    let restarts_empty = Fact::Returns { how: RecoveryKind::EmptyDisk, missed: Missed::Unknown };
     Some(vec![
-        trace.event(restart, comes_back)?.about(Topic::Election),
-        trace.event(vote, Fact::VotesWithoutLog { candidate })?.about(Topic::Election),
-        violates(trace, lost)?,
+        trace.event(restart, restarts_empty)?.with_topic(Topic::Election),
+        trace.event(vote, Fact::VotesWithoutLog { candidate })?.with_topic(Topic::Election),
+        trace.violation_event(lost_write)?,
     ])
 }

@@ -1,7 +1,13 @@
-//! The patterns of events that can be told. Each is described at the function that finds it.
+//! A *reader* is a function that looks for one pattern of key events in the trace since a fault.
 //!
-//! A `Pattern` belongs to a protocol's experiment. `classes` puts the walkthrough of any other fault
-//! together from the readers that know no protocol.
+//! For example, `failover::failover` looks for a timeout, an election and the new leader's first
+//! commit. A reader returns `None` unless the trace has its pattern, which its doc comment describes.
+//!
+//! A `Pattern` names the reader for one of a protocol's experiments. For any other fault, `classes`
+//! combines the readers that work in every protocol.
+//!
+//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
+//! that shows it. A walkthrough is the two to four such events that decide the fault's outcome.
 
 mod byzantine;
 mod classes;
@@ -34,8 +40,10 @@ const CANDIDATES_MAX: usize = 12;
 /// The most events of one walkthrough.
 const EVENTS_MAX: usize = 4;
 
-type Events = Option<Vec<KeyEvent>>;
+type Reader = fn(&Trace<'_>) -> Option<Vec<KeyEvent>>;
 
+/// A course of events that an experiment in `assets/lab-experiments.ron` expects. `Pattern::reader`
+/// maps each to the function whose doc comment describes it.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) enum Pattern {
     Failover,
@@ -66,51 +74,76 @@ pub(crate) enum Pattern {
 }
 
 impl Pattern {
-    /// Returns the effects of the faults that the pattern is about, and its reader.
-    fn definition(self) -> (&'static [FaultEffect], fn(&Trace<'_>) -> Events) {
-        use FaultEffect as E;
-        const CRASH: &[E] = &[E::NodesDown];
-        const LIE: &[E] = &[E::ConflictingMessages, E::FalseMessages];
-        match self {
-            Pattern::Failover => (CRASH, failover::failover),
-            Pattern::LostQuorum => (CRASH, quorum::lost_quorum),
-            Pattern::ForkedLog => (LIE, leaders::forked_log),
-            Pattern::Fencing => (&[E::DelayedMessages, E::Paused], leaders::fencing),
-            Pattern::LostLease => (CRASH, leaders::lost_lease),
-            Pattern::SameValue => (CRASH, |trace| registers::new_ballot(trace, false)),
-            Pattern::SecondValue => (CRASH, |trace| registers::new_ballot(trace, true)),
-            Pattern::Overlap => (CRASH, registers::overlap),
-            Pattern::LostWrite => (&[E::WrongClock], registers::lost_write),
-            Pattern::OutvotedLie => (LIE, byzantine::outvoted_lie),
-            Pattern::ProvenLie => (LIE, byzantine::proven_lie),
-            Pattern::Certificate => (LIE, byzantine::certificate),
-            Pattern::Fork => (LIE, byzantine::fork),
-            Pattern::OutvotedTraitor => (LIE, byzantine::outvoted_traitor),
-            Pattern::SplitOrder => (LIE, byzantine::split_order),
-            Pattern::LoggedVote => (CRASH, transactions::logged_vote),
-            Pattern::Blocking => (CRASH, transactions::blocking),
-            Pattern::Termination => (CRASH, transactions::termination),
-            Pattern::SplitOutcome => {
-                (&[E::LostOutbound, E::LostBothWays], transactions::split_outcome)
-            }
-            Pattern::Spread => (CRASH, gossip::spread),
-            Pattern::Forgery => (LIE, gossip::forgery),
-            Pattern::Refutation => (&[E::Paused], detectors::refutation),
-            Pattern::Eviction => (&[E::Paused], detectors::eviction),
-            Pattern::Detection => (CRASH, detectors::detection),
-            Pattern::BlindSpot => (&[E::DroppedRequests], detectors::blind_spot),
-        }
-    }
-
     /// Returns whether the pattern is worth looking for after a fault.
     pub fn follows(self, fault: &FaultSpec) -> bool {
-        self.definition().0.contains(&FaultEffect::from_fault(fault))
+        self.fault_effects().contains(&FaultEffect::from_fault(fault))
     }
 
-    pub(super) fn read(self, trace: &Trace<'_>) -> Events {
+    pub(super) fn read(self, trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
         if !self.follows(&trace.fault.fault.spec) {
             return None;
         }
-        (self.definition().1)(trace)
+        let reader = self.reader();
+        reader(trace)
+    }
+
+    /// Returns the effects of the faults that can lead to the pattern.
+    fn fault_effects(self) -> &'static [FaultEffect] {
+        match self {
+            Pattern::Failover
+            | Pattern::LostQuorum
+            | Pattern::LostLease
+            | Pattern::SameValue
+            | Pattern::SecondValue
+            | Pattern::Overlap
+            | Pattern::LoggedVote
+            | Pattern::Blocking
+            | Pattern::Termination
+            | Pattern::Spread
+            | Pattern::Detection => &[FaultEffect::NodesDown],
+            Pattern::ForkedLog
+            | Pattern::OutvotedLie
+            | Pattern::ProvenLie
+            | Pattern::Certificate
+            | Pattern::Fork
+            | Pattern::OutvotedTraitor
+            | Pattern::SplitOrder
+            | Pattern::Forgery => &[FaultEffect::ConflictingMessages, FaultEffect::FalseMessages],
+            Pattern::Fencing => &[FaultEffect::DelayedMessages, FaultEffect::Paused],
+            Pattern::LostWrite => &[FaultEffect::WrongClock],
+            Pattern::SplitOutcome => &[FaultEffect::LostOutbound, FaultEffect::LostBothWays],
+            Pattern::Refutation | Pattern::Eviction => &[FaultEffect::Paused],
+            Pattern::BlindSpot => &[FaultEffect::DroppedRequests],
+        }
+    }
+
+    fn reader(self) -> Reader {
+        match self {
+            Pattern::Failover => failover::failover,
+            Pattern::LostQuorum => quorum::lost_quorum,
+            Pattern::ForkedLog => leaders::forked_log,
+            Pattern::Fencing => leaders::fencing,
+            Pattern::LostLease => leaders::lost_lease,
+            Pattern::SameValue => registers::same_value,
+            Pattern::SecondValue => registers::second_value,
+            Pattern::Overlap => registers::overlap,
+            Pattern::LostWrite => registers::lost_write,
+            Pattern::OutvotedLie => byzantine::outvoted_lie,
+            Pattern::ProvenLie => byzantine::proven_lie,
+            Pattern::Certificate => byzantine::certificate,
+            Pattern::Fork => byzantine::fork,
+            Pattern::OutvotedTraitor => byzantine::outvoted_traitor,
+            Pattern::SplitOrder => byzantine::split_order,
+            Pattern::LoggedVote => transactions::logged_vote,
+            Pattern::Blocking => transactions::blocking,
+            Pattern::Termination => transactions::termination,
+            Pattern::SplitOutcome => transactions::split_outcome,
+            Pattern::Spread => gossip::spread,
+            Pattern::Forgery => gossip::forgery,
+            Pattern::Refutation => detectors::refutation,
+            Pattern::Eviction => detectors::eviction,
+            Pattern::Detection => detectors::detection,
+            Pattern::BlindSpot => detectors::blind_spot,
+        }
     }
 }

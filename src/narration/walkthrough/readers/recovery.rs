@@ -1,253 +1,294 @@
-//! A node that comes back: what it has missed, what it gives up, and when it has caught up.
+//! Finds the key events of a node's recovery after its fault is repaired.
+//!
+//! For example: n1 restarts and has missed commits 7 to 9, steps down, discards an uncommitted
+//! entry, and catches up with the leader's log. What a node can miss depends on the protocol, so each
+//! way of catching up is tried in turn, and the first that the trace shows is used.
+//!
+//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
+//! that shows it. The *repair* is the record in which the fault ends. A *hop* is the longest that a
+//! message usually takes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CANDIDATES_MAX, Events, detectors};
+use super::{CANDIDATES_MAX, detectors};
 use crate::faults::FaultSpec;
 use crate::lab::assessment::{Evidence, FaultEffect};
-use crate::narration::walkthrough::fact::{Comeback, Missed};
+use crate::narration::walkthrough::fact::{Missed, RecoveryKind};
 use crate::narration::walkthrough::trace::{Records, Trace};
 use crate::narration::walkthrough::{Fact, KeyEvent};
-use crate::sim::collections::Sort;
 use crate::sim::{
-    Address, CrashDurability, DecisionKind as D, EventId, EventKind, Instant, Outcome,
-    ProtocolEvent as P, Record,
+    Address, CrashDurability, DecisionKind, EventId, EventKind, Instant, ProtocolEvent, Record,
 };
 
-/// In a healthy cluster too, a node may learn of a commit this many hops after the first one does.
+/// Even in a healthy cluster, a node may learn of a commit this many message delays after another.
 const USUAL_LAG_HOPS: u64 = 10;
 
-struct Return<'a> {
+/// The recovery of one node.
+struct Recovery<'a> {
     trace: &'a Trace<'a>,
     node: Address,
-    how: Comeback,
+    /// Whether the node restarts, resumes, is reconnected, or has been reachable all along.
+    kind: RecoveryKind,
     /// The record in which the fault ends.
-    start: &'a Record,
+    repair: &'a Record,
 }
 
-/// What a node has missed, and the event in which it has made up for that.
-type Arrears = Option<(Missed, KeyEvent)>;
+/// What a node has missed, and the event in which it has caught up.
+struct CatchUp {
+    missed: Missed,
+    event: KeyEvent,
+}
 
-/// Tells how one of a fault's nodes rejoins, from the record in which the fault ends.
+/// A record in which a node learns that a log slot is committed.
+#[derive(Clone, Copy)]
+struct Commit<'a> {
+    record: &'a Record,
+    slot: u64,
+}
+
+/// The newest version of a key, and the record in which a replica first stored it.
+struct NewestVersion {
+    version: (u64, Address),
+    first_stored: EventId,
+}
+
+/// Returns the recovery of one of a fault's nodes, from the record in which the fault ends.
 pub(in crate::narration::walkthrough) fn after_repair(
     trace: &Trace<'_>,
-    healed: EventId,
-) -> Events {
+    repair_id: EventId,
+) -> Option<Vec<KeyEvent>> {
+    // A fault that has had no effect leaves nothing to recover from.
     trace.fault.activated?;
-    let start = trace.session.record(healed)?;
-    let replaced = trace.session.fault_history(trace.fault.fault.id).replaced;
+    let repair = trace.session.record(repair_id)?;
+
     let mut nodes = trace.fault.targets.clone();
-    nodes.retain(|node| trace.is_running(*node, start.at) && trace.is_correct(*node));
-    // The former leader has the most to give up.
-    nodes.order_by_key(|node| Some(*node) != replaced);
+    nodes.retain(|node| trace.is_running(*node, repair.at) && trace.is_correct(*node));
+    // The former leader comes first, because it has the most to give up.
+    let former_leader = trace.session.fault_history(trace.fault.fault.id).replaced;
+    nodes.sort_by_key(|node| Some(*node) != former_leader);
+
     nodes.into_iter().take(CANDIDATES_MAX).find_map(|node| {
-        let how = comeback(trace, node, start.at);
-        // A node that was there all along may be recovering from another fault.
-        if how == Comeback::Repair && trace.has_rival {
+        let kind = recovery_kind(trace, node, repair.at);
+        // A node that was reachable all along may be recovering from another fault.
+        if kind == RecoveryKind::Repair && trace.has_concurrent_fault {
             return None;
         }
-        Return { trace, node, how, start }.events()
+        Recovery { trace, node, kind, repair }.events()
     })
 }
 
-fn comeback(trace: &Trace<'_>, node: Address, at: Instant) -> Comeback {
-    let session = trace.session;
-    // The disk of a node that is already down is wiped by a fault of its own.
-    let is_wiped = session.faults().iter().any(|(fault, _)| {
-        matches!(fault.spec.inner(), FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. })
-            && fault.at >= trace.fault.fault.at
-            && session.targets_of(fault.id).unwrap_or_default().contains(&node)
-    });
-    let starts = session.process_changes().any(|(time, who, _)| who == node && time == at);
-    match trace.fault.effect {
-        FaultEffect::Paused => Comeback::Resumption,
-        _ if starts && is_wiped && session.facts().uses_disk => Comeback::EmptyDisk,
-        _ if starts => Comeback::Restart,
-        _ if trace.fault.is_partition() => Comeback::Reconnection,
-        _ => Comeback::Repair,
+fn recovery_kind(trace: &Trace<'_>, node: Address, repaired_at: Instant) -> RecoveryKind {
+    if trace.fault.effect == FaultEffect::Paused {
+        return RecoveryKind::Resumption;
+    }
+    let mut changes = trace.session.process_changes();
+    let restarts = changes.any(|change| change.node == node && change.at == repaired_at);
+
+    if restarts && trace.session.facts().uses_disk && is_disk_wiped(trace, node) {
+        RecoveryKind::EmptyDisk
+    } else if restarts {
+        RecoveryKind::Restart
+    } else if trace.fault.is_partition() {
+        RecoveryKind::Reconnection
+    } else {
+        RecoveryKind::Repair
     }
 }
 
-impl Return<'_> {
-    fn events(&self) -> Events {
-        let (missed, end) = self
-            .log()
-            .or_else(|| self.keys())
-            .or_else(|| self.data())
-            .or_else(|| self.transaction())
-            .or_else(|| self.reputation())
-            .or_else(|| self.service())
-            .or_else(|| self.presence())?;
+/// Checks later faults too, because it takes a new fault to wipe the disk of a node that is down.
+fn is_disk_wiped(trace: &Trace<'_>, node: Address) -> bool {
+    trace.session.faults().iter().any(|(fault, _)| {
+        matches!(fault.spec.inner(), FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. })
+            && fault.at >= trace.fault.fault.at
+            && trace.session.targets_of(fault.id).unwrap_or_default().contains(&node)
+    })
+}
+
+impl Recovery<'_> {
+    /// Returns the node's return, any stepping down or discarding of entries, and its catching up.
+    fn events(&self) -> Option<Vec<KeyEvent>> {
+        let CatchUp { missed, event: caught_up } = self
+            .catch_up_on_log()
+            .or_else(|| self.catch_up_on_keys())
+            .or_else(|| self.catch_up_from_primary())
+            .or_else(|| self.resolved_transaction())
+            .or_else(|| self.end_of_suspicion())
+            .or_else(|| self.first_acknowledged_write())
+            .or_else(|| self.first_delivered_message())?;
+
+        let step_down = self.first_decision(caught_up.at, |kind| {
+            matches!(kind, DecisionKind::StepsDown(_) | DecisionKind::LeaseExpires)
+        });
+        let discard =
+            self.first_decision(caught_up.at, |kind| matches!(kind, DecisionKind::Discards { .. }));
         let mut events = Vec::new();
-        events
-            .extend(self.decision(&end, |kind| matches!(kind, D::StepsDown(_) | D::LeaseExpires)));
-        events.extend(self.decision(&end, |kind| matches!(kind, D::Discards { .. })));
-        events.push(end);
-        events.order_by_key(KeyEvent::record);
-        let comes_back = KeyEvent {
-            evidence: Evidence::of(self.start),
-            at: self.start.at,
-            who: self.node,
+        events.extend(step_down);
+        events.extend(discard);
+        events.push(caught_up);
+        events.sort_by_key(KeyEvent::record);
+
+        let returns = KeyEvent {
+            evidence: Evidence::of(self.repair),
+            at: self.repair.at,
+            node: self.node,
             topic: events[0].topic,
             shown: Vec::new(),
-            fact: Fact::ComesBack { how: self.how, missed },
+            fact: Fact::Returns { how: self.kind, missed },
         };
-        events.insert(0, comes_back);
+        events.insert(0, returns);
         Some(events)
     }
 
-    fn earlier(&self) -> Records<'_> {
-        self.trace.all().up_to(self.start)
-    }
-
-    fn later(&self) -> Records<'_> {
-        self.trace.all().after(self.start)
-    }
-
-    fn is_own(&self, record: &Record) -> bool {
-        record.who == Some(self.node)
-    }
-
-    /// Returns whether news that others had in one record should have reached the node by another.
-    fn is_overdue(&self, news: &Record, now: &Record) -> bool {
-        now.at.since(news.at).0 > USUAL_LAG_HOPS * self.trace.session.hop().0
-    }
-
-    /// Tells the node's first decision of some kind before the event `end`.
-    fn decision(&self, end: &KeyEvent, is_wanted: fn(D) -> bool) -> Option<KeyEvent> {
-        let mut decisions = self.later().decisions().take_while(|(record, _)| record.at <= end.at);
-        let (record, kind) =
-            decisions.find(|(record, kind)| self.is_own(record) && is_wanted(*kind))?;
-        self.trace.prompted(record, Fact::Decision(kind))
-    }
-
-    fn made_up(&self, missed: Missed, record: &Record) -> Arrears {
-        let source = self.trace.trigger(record).map_or(self.node, |message| message.from);
-        let fact = Fact::MakesUp { missed, source, after: record.at.since(self.start.at) };
-        Some((missed, self.trace.prompted(record, fact)?))
-    }
-
-    /// The node learns the commits that it has missed, and those that have followed.
-    fn log(&self) -> Arrears {
+    /// In a replicated log, the node learns the commits that it has missed, and those since.
+    fn catch_up_on_log(&self) -> Option<CatchUp> {
         if !self.trace.session.facts().replicates_log {
             return None;
         }
-        // Each commit that takes the log further, at whichever correct node knows of it first.
-        let mut frontier: Vec<(&Record, u64)> = Vec::new();
-        let mut own = Vec::new();
-        for (record, note) in self.trace.all().notes() {
-            let P::Decided { slot, .. } = *note else { continue };
-            if self.is_own(record) {
-                own.push((record, slot));
-            }
-            if frontier.last().is_none_or(|(_, last)| slot > *last)
-                && self.trace.is_correct(record.who?)
-            {
-                frontier.push((record, slot));
-            }
-        }
-        let known = if self.how == Comeback::EmptyDisk { 0 } else { self.last_known_commit() };
-        let (_, last) = *frontier.iter().rfind(|(record, _)| record.id < self.start.id)?;
-        let is_behind = |slot: u64, now: &Record| {
-            let next = frontier.iter().find(|(_, other)| *other > slot);
-            next.is_some_and(|(commit, _)| commit.id < now.id && self.is_overdue(commit, now))
-        };
-        if !is_behind(known, self.start) {
+        // The node has missed the slots after `last_known`, up to `last_missed`.
+        let frontier = self.commit_frontier()?;
+        let last_missed = frontier.iter().rfind(|commit| commit.record.id < self.repair.id)?.slot;
+        let last_known =
+            if self.kind == RecoveryKind::EmptyDisk { 0 } else { self.last_known_slot() };
+        if !self.is_behind(&frontier, last_known, self.repair) {
             return None;
         }
-        let (caught_up, _) = own.into_iter().find(|(record, slot)| {
-            record.id > self.start.id && *slot >= last && !is_behind(*slot, record)
+
+        // The log keeps growing, so the node must also be level with the others by then.
+        let caught_up = self.after_repair().iter().filter_map(Commit::of).find(|commit| {
+            self.is_at_node(commit.record)
+                && commit.slot >= last_missed
+                && !self.is_behind(&frontier, commit.slot, commit.record)
         })?;
-        self.made_up(Missed::Commits { first: known + 1, last }, caught_up)
+        let missed = Missed::Commits { first: last_known + 1, last: last_missed };
+        self.caught_up_at(caught_up.record, missed)
     }
 
-    /// Returns the last commit that the node has learned of, which may be long before the fault.
-    fn last_known_commit(&self) -> u64 {
-        let earlier =
-            self.trace.session.newest_records().filter(|record| record.id < self.start.id);
-        let mut commits = earlier.filter_map(|record| match record.what {
-            EventKind::Noted(P::Decided { slot, .. }) if self.is_own(record) => Some(slot),
-            _ => None,
-        });
-        commits.next().unwrap_or(0)
-    }
-
-    /// A replica gets the newest version of each key.
-    fn keys(&self) -> Arrears {
-        let mut newest = BTreeMap::new();
-        let mut own = BTreeMap::new();
-        let mut copies: BTreeMap<_, usize> = BTreeMap::new();
-        for (record, note) in self.earlier().notes() {
-            let P::Holds(held) = note else { continue };
-            *copies.entry((held.key, held.version)).or_default() += 1;
-            if self.is_own(record) && self.how != Comeback::EmptyDisk {
-                own.insert(held.key, held.version);
-            }
-            if newest.get(&held.key).is_none_or(|(version, _)| held.version > *version) {
-                newest.insert(held.key, (held.version, record.id));
+    /// Lists each commit that takes the log further, at whichever correct node learns of it first.
+    fn commit_frontier(&self) -> Option<Vec<Commit<'_>>> {
+        let mut frontier: Vec<Commit<'_>> = Vec::new();
+        for commit in self.trace.all().iter().filter_map(Commit::of) {
+            let extends_log = frontier.last().is_none_or(|last| commit.slot > last.slot);
+            if extends_log && self.trace.is_correct(commit.record.who?) {
+                frontier.push(commit);
             }
         }
-        // What the node had stored before the fault may be beyond the start of the records.
-        newest.retain(|key, (version, record)| {
-            // An update that most nodes still lack is simply on its way.
-            2 * copies[&(*key, *version)] > self.trace.cluster.desired
-                && own.get(key) < Some(version)
-                && (*record > self.trace.fault.injected || self.how == Comeback::EmptyDisk)
-        });
-        if newest.is_empty() || self.how == Comeback::Repair {
+        Some(frontier)
+    }
+
+    /// Returns whether a node that knows the log up to `slot` lags more than usual at a record.
+    fn is_behind(&self, frontier: &[Commit<'_>], slot: u64, now: &Record) -> bool {
+        let Some(next) = frontier.iter().find(|commit| commit.slot > slot) else { return false };
+        next.record.id < now.id && self.exceeds_usual_lag(next.record, now)
+    }
+
+    /// Returns the node's last commit before the repair, which may be long before the fault.
+    fn last_known_slot(&self) -> u64 {
+        self.trace
+            .session
+            .newest_records()
+            .filter(|record| record.id < self.repair.id && self.is_at_node(record))
+            .find_map(Commit::of)
+            .map_or(0, |commit| commit.slot)
+    }
+
+    /// In a replicated store, the node gets the newest version of each key.
+    fn catch_up_on_keys(&self) -> Option<CatchUp> {
+        if self.kind == RecoveryKind::Repair {
             return None;
         }
-        let missed = Missed::Keys;
-        for (record, note) in self.later().notes().filter(|(record, _)| self.is_own(record)) {
-            let P::Holds(held) = note else { continue };
-            newest.retain(|key, (version, _)| *key != held.key || *version > held.version);
-            if newest.is_empty() {
-                return self.made_up(missed, record);
+        let mut missing = self.missed_versions();
+        if missing.is_empty() {
+            return None;
+        }
+
+        for (record, stored) in self.after_repair().stored_versions() {
+            let is_newest =
+                missing.get(&stored.key).is_some_and(|newest| stored.version >= newest.version);
+            if self.is_at_node(record) && is_newest {
+                missing.remove(&stored.key);
+            }
+            if missing.is_empty() {
+                return self.caught_up_at(record, Missed::Keys);
             }
         }
         None
     }
 
-    /// A backup gets the primary's data, which is sent whole.
-    fn data(&self) -> Arrears {
-        let stores =
-            self.earlier().notes().rev().filter(|(_, note)| matches!(note, P::Stored { .. }));
-        let (first_missed, _) = stores.take_while(|(record, _)| !self.is_own(record)).last()?;
-        if !self.is_overdue(first_missed, self.start) {
-            return None;
+    /// Returns, by key, each newest version that most replicas have at the repair and the node lacks.
+    fn missed_versions(&self) -> BTreeMap<u64, NewestVersion> {
+        let has_empty_disk = self.kind == RecoveryKind::EmptyDisk;
+        let mut newest_versions: BTreeMap<u64, NewestVersion> = BTreeMap::new();
+        let mut local_versions = BTreeMap::new();
+        let mut replica_counts: BTreeMap<_, usize> = BTreeMap::new();
+        for (record, stored) in self.before_repair().stored_versions() {
+            *replica_counts.entry((stored.key, stored.version)).or_default() += 1;
+            if self.is_at_node(record) && !has_empty_disk {
+                local_versions.insert(stored.key, stored.version);
+            }
+            if newest_versions.get(&stored.key).is_none_or(|known| stored.version > known.version) {
+                let newest = NewestVersion { version: stored.version, first_stored: record.id };
+                newest_versions.insert(stored.key, newest);
+            }
         }
-        let (stored, _) = self.later().notes().find(|(record, note)| {
-            matches!(note, P::Stored { .. })
-                && self.is_own(record)
-                && self
-                    .trace
-                    .trigger(record)
-                    .is_some_and(|message| message.from.is_node() && message.sent() > self.start.id)
-        })?;
-        self.made_up(Missed::Data, stored)
+
+        newest_versions.retain(|key, newest| {
+            // An update that most nodes still lack is simply in flight.
+            let is_on_majority =
+                2 * replica_counts[&(*key, newest.version)] > self.trace.cluster.desired;
+            let is_missing = local_versions.get(key).is_none_or(|local| *local < newest.version);
+            // The node may have stored an older update before the first record of the trace.
+            let is_certain = newest.first_stored > self.trace.fault.injected || has_empty_disk;
+            is_on_majority && is_missing && is_certain
+        });
+        newest_versions
     }
 
-    /// The node learns the outcome of a transaction in doubt, or tells it to a participant.
-    fn transaction(&self) -> Arrears {
+    /// In primary-backup replication, the node gets the primary's data, which is sent whole.
+    fn catch_up_from_primary(&self) -> Option<CatchUp> {
+        let stores_newest_first =
+            self.before_repair().iter().rev().filter(|record| is_store(record));
+        // This is the oldest store at another node since this node's own last one.
+        let first_missed =
+            stores_newest_first.take_while(|store| !self.is_at_node(store)).last()?;
+        if !self.exceeds_usual_lag(first_missed, self.repair) {
+            return None;
+        }
+
+        let mut local_stores =
+            self.after_repair().iter().filter(|record| is_store(record) && self.is_at_node(record));
+        // The transfer is the first store that another node's message, sent after the repair, has
+        // caused.
+        let transfer = local_stores.find(|store| {
+            let cause = self.trace.trigger(store);
+            cause
+                .is_some_and(|message| message.from.is_node() && message.send_id() > self.repair.id)
+        })?;
+        self.caught_up_at(transfer, Missed::Data)
+    }
+
+    /// The node learns the outcome of a transaction in doubt, or sends it to a participant.
+    fn resolved_transaction(&self) -> Option<CatchUp> {
+        // A participant is in doubt if it voted yes well before the repair, and has not ended the
+        // transaction. Find the first such doubt that a message to or from this node ends.
         let mut in_doubt = BTreeSet::new();
-        for (record, note) in self.trace.all().notes() {
-            match *note {
-                P::TransactionVoted { transaction, yes: true }
-                    if record.id < self.start.id && self.is_overdue(record, self.start) =>
+        for (record, event) in self.trace.all().protocol_events() {
+            match *event {
+                ProtocolEvent::TransactionVoted { transaction, yes: true }
+                    if record.id < self.repair.id
+                        && self.exceeds_usual_lag(record, self.repair) =>
                 {
                     in_doubt.insert((record.who, transaction.key()));
                 }
-                P::TransactionEnded { transaction, commit } => {
-                    if in_doubt.remove(&(record.who, transaction.key()))
-                        && record.id > self.start.id
-                        && let Some(message) = self.trace.trigger(record)
-                        && [message.from, message.to].contains(&self.node)
+                ProtocolEvent::TransactionEnded { transaction, commit } => {
+                    let was_in_doubt = in_doubt.remove(&(record.who, transaction.key()));
+                    if was_in_doubt
+                        && record.id > self.repair.id
+                        && let Some(outcome) = self.trace.trigger(record)
+                        && outcome.involves(self.node)
                     {
-                        let fact = Fact::EndsDoubt { source: message.from, commits: commit };
-                        return Some((
-                            Missed::Outcome(message.to),
-                            self.trace.prompted(record, fact)?,
-                        ));
+                        let fact = Fact::EndsDoubt { source: outcome.from, commits: commit };
+                        let event = self.trace.event_with_causes(record, fact)?;
+                        return Some(CatchUp { missed: Missed::Outcome(outcome.to), event });
                     }
                 }
                 _ => {}
@@ -256,56 +297,113 @@ impl Return<'_> {
         None
     }
 
-    /// The peers of a failure detector stop suspecting the node.
-    fn reputation(&self) -> Arrears {
-        let doubters = detectors::doubters(self.trace, self.node, self.start);
-        // Beside another fault, the suspicion may be the work of that.
-        if !self.trace.cluster.only_detects || doubters.is_empty() || self.trace.has_rival {
+    /// In a failure detector, the peers stop suspecting the node.
+    fn end_of_suspicion(&self) -> Option<CatchUp> {
+        // A concurrent fault may be the reason for the suspicion.
+        if !self.trace.cluster.is_failure_detector || self.trace.has_concurrent_fault {
             return None;
         }
-        let trusted = detectors::trusted_again(self.trace, self.node, self.start)?;
-        let event = self.trace.event(trusted, Fact::TrustsAgain { member: self.node })?;
-        Some((Missed::Trust(doubters.len()), event))
+        let suspecting = detectors::suspecting_at(self.trace, self.node, self.repair);
+        if suspecting.is_empty() {
+            return None;
+        }
+
+        let end = detectors::end_of_suspicion(self.trace, self.node, self.repair)?;
+        let event = self.trace.event(end, Fact::TrustsAgain { member: self.node })?;
+        Some(CatchUp { missed: Missed::SuspectedBy(suspecting.len()), event })
     }
 
-    /// A client is served again: by the node itself or, if none was served without it, by any.
-    fn service(&self) -> Arrears {
-        if self.how == Comeback::Repair {
+    /// The node acknowledges a write again. If writes stopped during the fault, any node may do so.
+    fn first_acknowledged_write(&self) -> Option<CatchUp> {
+        if self.kind == RecoveryKind::Repair {
             return None;
         }
-        let absence = self.trace.since_fault().up_to(self.start);
-        let first = absence.iter().next()?;
-        let was_serving = absence.sent().any(|message| {
-            message.detail.answers() == Some(Outcome::Written)
-                && self.is_overdue(first, message.record)
-        });
-        // A short absence may simply have had no write.
-        let is_long = self.start.at.since(first.at) > self.trace.session.scenario().bounds.on_time;
-        let response = self.later().sent().find(|message| {
-            message.detail.answers() == Some(Outcome::Written)
+        let downtime = self.trace.since_fault().up_to(self.repair);
+        let start = downtime.iter().next()?;
+        // Ignore the acknowledgements just after the fault, whose writes were already under way.
+        let was_serving = downtime
+            .sent()
+            .any(|message| message.is_write_ack() && self.exceeds_usual_lag(start, message.record));
+        // A short downtime may simply have had no write.
+        let is_long = self.repair.at.since(start.at) > self.trace.session.scenario().bounds.on_time;
+        let had_outage = is_long && !was_serving;
+
+        let ack = self.after_repair().sent().find(|message| {
+            message.is_write_ack()
                 && matches!(message.to, Address::Client(_))
-                && (message.from == self.node || is_long && !was_serving)
+                && (message.from == self.node || had_outage)
         })?;
-        Some((
-            Missed::Unknown,
-            self.trace.showing(response, Fact::Responds { client: response.to }),
-        ))
+        let event = self.trace.event_showing(ack, Fact::Responds { client: ack.to });
+        Some(CatchUp { missed: Missed::Unknown, event })
     }
 
-    /// The node is heard from again.
-    fn presence(&self) -> Arrears {
-        if self.how == Comeback::Repair {
+    /// A message from the node is delivered again, if possible to another node.
+    fn first_delivered_message(&self) -> Option<CatchUp> {
+        if self.kind == RecoveryKind::Repair {
             return None;
         }
-        let own = self
-            .later()
-            .arrived()
-            .filter(|message| message.from == self.node && message.to != self.node);
-        let message = own.min_by_key(|message| !message.to.is_node())?;
+        let message = self
+            .after_repair()
+            .delivered()
+            .filter(|message| message.from == self.node && message.to != self.node)
+            .min_by_key(|message| !message.to.is_node())?;
         // Clients and the monitor have reached a partitioned node all along.
-        if self.how == Comeback::Reconnection && !message.to.is_node() {
+        if self.kind == RecoveryKind::Reconnection && !message.to.is_node() {
             return None;
         }
-        Some((Missed::Unknown, self.trace.showing(message, Fact::IsHeard { by: message.to })))
+        let event = self.trace.event_showing(message, Fact::IsReachable { by: message.to });
+        Some(CatchUp { missed: Missed::Unknown, event })
     }
+
+    /// Describes the record in which the node has received all that it `missed`.
+    fn caught_up_at(&self, record: &Record, missed: Missed) -> Option<CatchUp> {
+        let source = self.trace.trigger(record).map_or(self.node, |message| message.from);
+        let fact = Fact::HasCaughtUp { missed, source, after: record.at.since(self.repair.at) };
+        Some(CatchUp { missed, event: self.trace.event_with_causes(record, fact)? })
+    }
+
+    /// Returns the node's first decision of some kind between the repair and `end`.
+    fn first_decision(
+        &self,
+        end: Instant,
+        is_wanted: fn(DecisionKind) -> bool,
+    ) -> Option<KeyEvent> {
+        let (record, kind) = self
+            .after_repair()
+            .decisions()
+            .take_while(|(record, _)| record.at <= end)
+            .find(|(record, kind)| self.is_at_node(record) && is_wanted(*kind))?;
+        self.trace.event_with_causes(record, Fact::Decision(kind))
+    }
+
+    fn before_repair(&self) -> Records<'_> {
+        self.trace.all().up_to(self.repair)
+    }
+
+    fn after_repair(&self) -> Records<'_> {
+        self.trace.all().after(self.repair)
+    }
+
+    fn is_at_node(&self, record: &Record) -> bool {
+        record.who == Some(self.node)
+    }
+
+    /// Returns whether two records are further apart than a healthy node would lag.
+    fn exceeds_usual_lag(&self, earlier: &Record, later: &Record) -> bool {
+        later.at.since(earlier.at) > self.trace.hops(USUAL_LAG_HOPS)
+    }
+}
+
+impl Commit<'_> {
+    fn of(record: &Record) -> Option<Commit<'_>> {
+        match record.what {
+            EventKind::Noted(ProtocolEvent::Decided { slot, .. }) => Some(Commit { record, slot }),
+            _ => None,
+        }
+    }
+}
+
+/// Returns whether a primary or a backup stores the data in this record.
+fn is_store(record: &Record) -> bool {
+    matches!(record.what, EventKind::Noted(ProtocolEvent::Stored { .. }))
 }

@@ -1,12 +1,21 @@
-//! The line beneath a verdict: what keeps it from being misread, or else what to learn from it.
+//! The line beneath a verdict.
+//!
+//! It is a warning if the verdict could be misread, such as "F1 is still active" beneath a verdict
+//! on F2. Otherwise it is the lesson to draw from the fault.
+//!
+//! A *verdict* judges the latest fault or repair, as in "degraded, but safe". Its *walkthrough* is
+//! the key events that led there. F1 and F2 are the ids of faults. A fault is *latent* until it has
+//! an effect.
 
 use crate::faults::{self, Change, Effect, FaultSpec};
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect};
 use crate::lab::text::{fault_descriptions, findings};
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::narration::walkthrough::{Assumption, Maxim, Outcome, Verdict, Walkthrough};
-use crate::sim::{CorruptionSite, FaultId, ProcessState};
+use crate::sim::{Address, CorruptionSite, FaultId, Instant, ProcessState};
 
+/// Returns the line beneath a verdict, if there is anything to add.
+///
 /// `is_cleared` is whether a rerun has had the same failures without the walkthrough's fault.
 pub(crate) fn remark(
     run: &Assessment<'_>,
@@ -14,61 +23,85 @@ pub(crate) fn remark(
     verdict: Verdict<'_>,
     is_cleared: bool,
 ) -> Option<String> {
-    let tour = Tour::of(run.session)?;
+    let experiments = ProtocolExperiments::of(run.session)?;
     let fault = run.fault()?;
     let id = fault.fault.id;
     let is_repair = walkthrough.occasion.is_repair;
-    let is_limit = walkthrough.lab_experiment == Some(&tour.beyond);
-    let is_harmed = !verdict.outcome.is_calm() || run.failure().is_some();
-    let is_explained = walkthrough.is_unsafe || walkthrough.lab_experiment.is_some();
-    let line = match (verdict.outcome, verdict.caveat, run.other_fault()) {
-        (Outcome::Latent(_), ..) if fault.healed.is_none() => return awaited(run, fault),
-        (Outcome::Latent(_), ..) => return Some(format!("{id} ended before it had any effect")),
-        (Outcome::AlreadyUnsafe(_), _, None) if is_repair => {
-            "healing a fault does not undo a violation"
+    let other_fault = run.other_fault();
+
+    // First, the outcomes that need a remark of their own.
+    match verdict.outcome {
+        Outcome::Latent(_) if fault.healed.is_none() => return why_latent(run, fault),
+        Outcome::Latent(_) => return Some(format!("{id} ended before it had any effect")),
+        Outcome::AlreadyUnsafe(_) if is_repair && other_fault.is_none() => {
+            return Some("healing a fault does not undo a violation".to_owned());
         }
         _ if is_cleared => return Some(cleared(id)),
-        (Outcome::Unsafe(finding), ..) if !walkthrough.is_unsafe => {
+        // The key events do not lead to the violation, so say what it is.
+        Outcome::Unsafe(finding) if !walkthrough.is_unsafe => {
             return Some(findings::headline(&run.session.evidence(finding)));
         }
-        (_, Some(assumption), Some(_)) if !assumption.is_broken_by(run, fault) => {
-            let mut active = run.faults.iter().filter(|other| other.healed.is_none());
-            let other = active.rfind(|other| assumption.is_broken_by(run, other))?;
+        _ => {}
+    }
+
+    // Next, warn of a broken assumption. If another fault has broken it, name that fault.
+    if let Some(assumption) = verdict.caveat {
+        if other_fault.is_some() && !assumption.is_broken_by(run, fault) {
+            let mut unhealed = run.faults.iter().filter(|other| other.healed.is_none());
+            let other = unhealed.rfind(|other| assumption.is_broken_by(run, other))?;
             return Some(format!("{} is still active, and breaks an assumption", other.fault.id));
         }
-        (_, Some(assumption), _) if !is_limit => caveat(assumption),
-        (.., Some(other)) if is_repair || is_harmed && !is_explained => {
-            return Some(format!("{} is still active", other.fault.id));
+        // The experiment beyond the failure model has a lesson of its own, so it needs no warning.
+        if walkthrough.lab_experiment != Some(&experiments.beyond) {
+            return Some(caveat(assumption).to_owned());
         }
-        _ if is_repair && verdict.outcome.is_calm() => return None,
-        _ if is_repair => "the fault is gone, but the harm is not",
-        _ => return lesson(run, walkthrough, verdict),
-    };
-    Some(line.to_owned())
+    }
+
+    // Name another active fault after a repair, or if it may be behind harm that the key events do
+    // not explain.
+    let is_harmed = !verdict.outcome.is_calm() || run.failure().is_some();
+    let is_explained = walkthrough.is_unsafe || walkthrough.lab_experiment.is_some();
+    if let Some(other) = other_fault
+        && (is_repair || (is_harmed && !is_explained))
+    {
+        return Some(format!("{} is still active", other.fault.id));
+    }
+
+    if !is_repair {
+        return lesson(run, walkthrough, verdict);
+    }
+    if verdict.outcome.is_calm() {
+        return None;
+    }
+    Some("the fault is gone, but the harm is not".to_owned())
 }
 
+/// Says that a rerun has cleared a fault of blame.
 pub(crate) fn cleared(fault: FaultId) -> String {
     format!("the failures also occur without {fault}")
 }
 
-/// Says what a fault has shown.
+/// Says what a fault has shown: a crash loop, or else the experiment's principle, which holds only
+/// with the default settings, or else the lesson of the fault's class.
 fn lesson(run: &Assessment<'_>, walkthrough: &Walkthrough, verdict: Verdict<'_>) -> Option<String> {
     let fault = run.fault()?;
     if let Some(crashes) = crash_loop(run, fault) {
         return Some(crashes);
     }
     if let Some(lab_experiment) = walkthrough.lab_experiment
-        && Tour::offered(run.session).is_some_and(|tour| tour.has_default_settings(run.session))
+        && ProtocolExperiments::offered(run.session)
+            .is_some_and(|experiments| experiments.has_default_settings(run.session))
     {
         return Some(lab_experiment.principle.clone());
     }
-    if let Some(own) = Maxim::of(faults::class(&fault.fault.spec))
-        && own.is_shown_by(&walkthrough.events)
+    if let Some(class_maxim) = Maxim::of(faults::class(&fault.fault.spec))
+        && class_maxim.is_shown_by(&walkthrough.events)
     {
-        return Some(maxim(own).to_owned());
+        return Some(maxim(class_maxim).to_owned());
     }
-    let is_outlived = verdict.outcome == Outcome::Recovered && fault.healed.is_none();
-    is_outlived.then(|| format!("{} is still active", fault.fault.id))
+    let has_recovered_despite_fault =
+        verdict.outcome == Outcome::Recovered && fault.healed.is_none();
+    has_recovered_despite_fault.then(|| format!("{} is still active", fault.fault.id))
 }
 
 /// Names a node of the fault that has crashed again and again.
@@ -76,15 +109,20 @@ fn crash_loop(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
     if fault.effect != FaultEffect::NodesDown || fault.healed.is_some() {
         return None;
     }
-    let node = fault.targets.iter().find(|node| {
-        let crashes = run.session.process_changes().filter(|(at, who, state)| {
-            *at >= fault.onset && who == *node && *state == ProcessState::Down
-        });
-        crashes.count() > 1
-    })?;
+    let node = fault.targets.iter().find(|node| crashes_since(run, **node, fault.onset) > 1)?;
     Some(format!("{node} is in a crash loop: it restarts, and crashes again"))
 }
 
+fn crashes_since(run: &Assessment<'_>, node: Address, start: Instant) -> usize {
+    run.session
+        .process_changes()
+        .filter(|change| {
+            change.at >= start && change.node == node && change.state == ProcessState::Down
+        })
+        .count()
+}
+
+/// Returns the one-line lesson of a failure class.
 pub(crate) const fn maxim(maxim: Maxim) -> &'static str {
     match maxim {
         Maxim::StaleReturn => "a node that returns with stale state has to catch up",
@@ -99,6 +137,7 @@ pub(crate) const fn maxim(maxim: Maxim) -> &'static str {
     }
 }
 
+/// Returns the warning for a run that has broken an assumption, but has come to no harm.
 const fn caveat(assumption: Assumption) -> &'static str {
     match assumption {
         Assumption::NoLies => "this protocol guarantees nothing once a node lies",
@@ -115,53 +154,64 @@ const fn caveat(assumption: Assumption) -> &'static str {
     }
 }
 
-/// Says what a fault that has not acted is waiting for.
-fn awaited(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
-    use FaultEffect as E;
-    use FaultSpec as F;
-    if fault.is_armed || fault.targets.is_empty() && fault.effect != E::ExtraLoad {
+/// Says why a fault has had no effect yet.
+fn why_latent(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
+    let lacks_target = fault.targets.is_empty() && fault.effect != FaultEffect::ExtraLoad;
+    if fault.is_armed || lacks_target {
         return Some(fault_descriptions::broke(run.session, &fault.fault));
     }
-    let who = fault_descriptions::names(&fault.targets, 1);
+
+    let target = fault_descriptions::names(&fault.targets, 1);
+    // The Byzantine general has had an order to alter, but signatures have prevented that.
     let is_signed = run.session.scene().switches.contains(&("signatures", true));
-    if is_signed && fault.effect == E::FalseMessages && run.session.has_touched(fault.fault.id) {
-        return Some(format!("{who} cannot alter an order that others have signed"));
+    if is_signed
+        && fault.effect == FaultEffect::FalseMessages
+        && run.session.has_touched(fault.fault.id)
+    {
+        return Some(format!("{target} cannot alter an order that others have signed"));
     }
+    Some(format!("the fault waits for {}", activating_event(fault, &target)?))
+}
+
+/// Describes the event that would activate a latent fault, so that it can follow "waits for".
+fn activating_event(fault: &AssessedFault, target: &str) -> Option<String> {
+    use FaultEffect as E;
+    use FaultSpec as F;
     let event = match (fault.fault.spec.inner(), fault.effect) {
-        (F::Leak { .. }, _) => format!("a request once {who} is short of memory"),
+        (F::Leak { .. }, _) => format!("a request once {target} is short of memory"),
         (F::FlipBit { place: CorruptionSite::Disk, .. }, _) => {
-            format!("{who} to read the value, as at a restart")
+            format!("{target} to read the value, as at a restart")
         }
         (F::FlipBit { place: CorruptionSite::Memory, .. }, _) => {
-            format!("{who} to use the damaged value")
+            format!("{target} to use the damaged value")
         }
-        (F::GrayContent { .. }, _) => format!("a read at {who} that it can falsify"),
+        (F::GrayContent { .. }, _) => format!("a read at {target} that it can falsify"),
         _ if fault.is_partition() => "a message from one side to the other".to_owned(),
         (F::ChannelOmission { .. } | F::SlowLink { .. }, _) => {
             "a message on the faulty link".to_owned()
         }
         (F::EarlyAnswer { .. } | F::FullDisk { .. }, _) | (_, E::PendingWrites) => {
-            format!("{who} to write to disk")
+            format!("{target} to write to disk")
         }
         (F::Config { change: Change::NoSync, .. }, _) | (_, E::UnsyncedWrites) => {
-            format!("{who} to crash after a write")
+            format!("{target} to crash after a write")
         }
-        (_, E::LostOutbound) => format!("a message from {who} that it can drop"),
+        (_, E::LostOutbound) => format!("a message from {target} that it can drop"),
         (F::Correlated { effect: Effect::Poison, .. } | F::Config { .. }, E::NodesDown)
         | (_, E::LostInbound | E::LostBothWays | E::DelayedMessages) => {
-            format!("{who} to receive a message")
+            format!("{target} to receive a message")
         }
         (_, E::NodesDown | E::Paused) => return None,
-        (_, E::WrongClock) => format!("{who} to rely on the clock"),
+        (_, E::WrongClock) => format!("{target} to rely on the clock"),
         (_, E::DroppedRequests | E::DelayedRequests | E::StaleData) => {
-            format!("a client's request to {who}")
+            format!("a client's request to {target}")
         }
         (_, E::CorruptData | E::ConflictingMessages | E::FalseMessages) => {
-            format!("a message from {who} that it can alter")
+            format!("a message from {target} that it can alter")
         }
-        (_, E::ReplayedMessages) => format!("a message from {who} that it can repeat"),
+        (_, E::ReplayedMessages) => format!("a message from {target} that it can repeat"),
         (_, E::ExtraLoad) => "the clients' next request".to_owned(),
-        (_, E::WrongSettings) => format!("{who} to use the changed setting"),
+        (_, E::WrongSettings) => format!("{target} to use the changed setting"),
     };
-    Some(format!("the fault waits for {event}"))
+    Some(event)
 }

@@ -1,4 +1,4 @@
-//! What has contained a fault, and what a defence has changed.
+//! The text for the mechanism that has contained a fault, and for the measured effect of a defence.
 
 use super::list;
 use crate::english;
@@ -8,35 +8,35 @@ use crate::mechanisms;
 use crate::narration::walkthrough::{Containment, Mechanism, Reading};
 use crate::oracles::finding::format_rounded;
 
-/// Words a containment so that it can follow the word "contained".
+/// Describes a containment so that it can follow the word "contained".
 pub(crate) fn containment(session: &Session, containment: &Containment) -> String {
-    use Mechanism as C;
+    use Mechanism as M;
     let text = match &containment.by {
-        C::Failover => {
+        M::Failover => {
             return format!(
                 "by failover: the other nodes go on under a new {}",
                 leader_title(session)
             );
         }
-        C::Quorum { without } => {
+        M::Quorum { without } => {
             return format!("by the quorum: the other nodes decide without {}", list(without));
         }
-        C::MatchingVotes { needed } => {
+        M::MatchingVotes { needed } => {
             return format!("by the quorum: a value is decided only with {needed} matching votes");
         }
-        C::Check(by) => return format!("by the receiver's check ({})", mechanisms::title(by)),
-        C::Fencing => "by the fencing token: a write with an old one is rejected",
-        C::Overlap => "by quorum overlap: the read meets a replica that has the write",
-        C::MajorityOfOrders => "by relaying: the lieutenants compare what each was told",
-        C::StoredValue => "by stable storage: the new ballot adopts the value on disk",
-        C::LoggedVote => "by the log on disk: the vote outlasts the crash",
-        C::Termination => "by the termination protocol: the participants decide alone",
-        C::Deduplication => "by the idempotency key: the retry is not applied a second time",
-        C::Retry => "by retries: clients time out, try again, and are served",
-        C::OtherReplica => "by retries and replication: another node serves the client",
-        C::CatchUp => "by replication: the other nodes have kept what was missed",
-        C::RandomPeers => "by redundancy: with random peers, an update has many paths",
-        C::Refutation => "by the suspicion timeout, which leaves time for a refutation",
+        M::Check(by) => return format!("by the receiver's check ({})", mechanisms::title(by)),
+        M::Fencing => "by the fencing token: a write with an old one is rejected",
+        M::Overlap => "by quorum overlap: the read meets a replica that has the write",
+        M::MajorityOfOrders => "by relaying: the lieutenants compare what each was told",
+        M::StoredValue => "by stable storage: the new ballot adopts the value on disk",
+        M::LoggedVote => "by the log on disk: the vote outlasts the crash",
+        M::Termination => "by the termination protocol: the participants decide alone",
+        M::Deduplication => "by the idempotency key: the retry is not applied a second time",
+        M::Retry => "by retries: clients time out, try again, and are served",
+        M::OtherReplica => "by retries and replication: another node serves the client",
+        M::CatchUp => "by replication: the other nodes have kept what was missed",
+        M::RandomPeers => "by redundancy: with random peers, an update has many paths",
+        M::Refutation => "by the suspicion timeout, which leaves time for a refutation",
     };
     text.to_owned()
 }

@@ -1,4 +1,5 @@
-//! The sentences of a walkthrough. None has a capital or a full stop of its own.
+//! The English for a fault's walkthrough: its key events, its verdict and the line beneath that.
+//! Each text is a clause without a capital or a full stop.
 //!
 //! A line of the headline has room for 64 characters on the smallest screen.
 
@@ -16,6 +17,7 @@ use crate::english;
 use crate::lab::text::fault_descriptions;
 use crate::sim::Address;
 
+/// The most nodes that a sentence names.
 const NAMES_MAX: usize = 4;
 
 fn list(nodes: &[Address]) -> String {
@@ -23,6 +25,6 @@ fn list(nodes: &[Address]) -> String {
 }
 
 /// Joins nodes and a regular verb: `n1 decides`, `n1 and n2 decide`.
-fn doing(nodes: &[Address], verb: &str) -> String {
+fn with_verb(nodes: &[Address], verb: &str) -> String {
     format!("{} {verb}{}", list(nodes), english::agree(nodes.len(), "s", ""))
 }
