@@ -1,4 +1,10 @@
-//! The built-in lessons.
+//! The built-in lessons and exercises, and the order in which the course leads through them.
+//!
+//! Each of the course's lessons is followed by a *task*, an exercise in which the learner injects
+//! the lesson's fault. A guided on-call case and the exam come last.
+//!
+//! A lesson is identified by a short name, such as `split`. Its last page may also offer practice:
+//! an on-call case (a live outage to diagnose) or a *design brief* (a system to design).
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -84,32 +90,47 @@ pub(crate) const TASKS: [&str; COURSE] = [
     "break-backbone",        // 14: Facebook
 ];
 
-fn index_in_course(lesson: &str) -> Option<usize> {
-    LESSONS[..COURSE].iter().position(|it| it.0 == lesson)
+/// Returns the index in [`LESSONS`] of the lesson or exercise with this name.
+pub(super) fn index_of(name: &str) -> Option<usize> {
+    LESSONS.iter().position(|(known, _)| *known == name)
 }
 
+/// Returns the index of a lesson of the course, or `None` for any other name.
+pub(super) fn index_in_course(name: &str) -> Option<usize> {
+    index_of(name).filter(|index| *index < COURSE)
+}
+
+/// Returns the name of the entry of [`LESSONS`] with this index.
+pub(super) const fn name_at(index: usize) -> &'static str {
+    let (name, _) = LESSONS[index];
+    name
+}
+
+/// Returns the name of the task that follows a lesson of the course.
 pub(crate) fn task_after(lesson: &str) -> Option<&'static str> {
-    index_in_course(lesson).map(|it| TASKS[it])
+    index_in_course(lesson).map(|index| TASKS[index])
 }
 
-/// Returns what follows a lesson and its task, or the guided case.
+/// Returns the next lesson after a lesson or its task. The guided case follows the last lesson, and
+/// the exam follows the guided case.
 pub(crate) fn next_in_course(name: &str) -> Option<&'static str> {
     if name == GUIDED_CASE {
         return Some(EXAM);
     }
-    let index = index_in_course(name).or_else(|| TASKS.iter().position(|it| *it == name))?;
-    Some(LESSONS[..COURSE].get(index + 1).map_or(GUIDED_CASE, |it| it.0))
+    // A task has the same index in `TASKS` as its lesson has in `LESSONS`.
+    let index = index_in_course(name).or_else(|| TASKS.iter().position(|task| *task == name))?;
+    Some(if index + 1 < COURSE { name_at(index + 1) } else { GUIDED_CASE })
 }
 
 /// The practice that a lesson of the course offers on its last page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Exercise {
+pub(crate) enum Practice {
     OnCall,
     /// The design brief with this name.
     Brief(&'static str),
 }
 
-/// The lessons that end in a design brief. From the second on, the others end in an on-call case.
+/// The lessons that end in a design brief, each with the name of that brief.
 const BRIEFS: [(&str, &str); 6] = [
     ("dead-or-silent", "first-cluster"),
     ("restarted", "restarts"),
@@ -119,10 +140,15 @@ const BRIEFS: [(&str, &str); 6] = [
     ("which-protocol", "two-sites"),
 ];
 
-pub(crate) fn exercise_after(lesson: &str) -> Option<Exercise> {
-    LESSONS[1..COURSE].iter().find(|(name, _)| *name == lesson)?;
-    let brief = BRIEFS.iter().find(|(name, _)| *name == lesson);
-    Some(brief.map_or(Exercise::OnCall, |(_, brief)| Exercise::Brief(brief)))
+/// Returns the practice that a lesson of the course ends in. The first lesson has none.
+pub(crate) fn practice_after(lesson: &str) -> Option<Practice> {
+    if index_in_course(lesson)? == 0 {
+        return None;
+    }
+    match BRIEFS.iter().find(|(name, _)| *name == lesson) {
+        Some((_, brief)) => Some(Practice::Brief(brief)),
+        None => Some(Practice::OnCall),
+    }
 }
 
 /// RON source of the template from which authors start a new lesson. Its comments explain the
@@ -141,14 +167,16 @@ pub fn find(name: &str) -> Option<Result<Lesson, Report>> {
 /// Returns the heading of a built-in lesson and its duration in minutes. The heading is the
 /// question that the lesson answers, or its title if it has none.
 pub fn heading(text: &str) -> Option<(&str, u32)> {
-    let field = |name| builtin::field(text, name);
-    Some((field("question").or_else(|| field("title"))?, field("minutes")?.parse().ok()?))
+    // `builtin::field` finds a top-level field by text search, which avoids parsing the file.
+    let heading = builtin::field(text, "question").or_else(|| builtin::field(text, "title"))?;
+    let minutes = builtin::field(text, "minutes")?.parse().ok()?;
+    Some((heading, minutes))
 }
 
 /// Returns the display name of a built-in lesson, such as `lesson 1: Fault, error, failure`.
 pub(crate) fn label(name: &str) -> String {
-    let found = LESSONS.iter().enumerate().find(|(_, (known, _))| *known == name);
-    let Some((index, (_, text))) = found else { return format!("lesson {name}") };
+    let Some(index) = index_of(name) else { return format!("lesson {name}") };
+    let (_, text) = LESSONS[index];
     let title = builtin::field(text, "title").unwrap_or(name);
     if index < COURSE {
         format!("lesson {}: {title}", index + 1)
@@ -157,10 +185,9 @@ pub(crate) fn label(name: &str) -> String {
     }
 }
 
-/// Sorts the names of lessons as the course has them, and drops repetitions.
+/// Sorts the names of lessons into course order, and removes duplicates.
 pub(crate) fn in_course_order<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    let place = |name: &str| LESSONS.iter().position(|(known, _)| *known == name);
-    let sorted: BTreeSet<_> = names.map(|name| (place(name), name)).collect();
+    let sorted: BTreeSet<_> = names.map(|name| (index_of(name), name)).collect();
     sorted.into_iter().map(|(_, name)| name).collect()
 }
 
@@ -171,28 +198,30 @@ pub(crate) fn lesson_with_exercise(name: &str) -> Option<usize> {
 
 /// Lists the `exercises` of the lesson of the course with this index, without parsing it.
 fn exercises(index: usize) -> &'static [&'static str] {
-    static ALL: LazyLock<Vec<Vec<&str>>> = LazyLock::new(|| {
-        let names = |text| {
-            let list = builtin::field(text, "exercises").unwrap_or_default();
-            list.split('"').skip(1).step_by(2).collect()
-        };
-        LESSONS[..COURSE].iter().map(|(_, text)| names(text)).collect()
-    });
-    &ALL[index]
+    static BY_LESSON: LazyLock<Vec<Vec<&str>>> =
+        LazyLock::new(|| LESSONS[..COURSE].iter().map(|(_, text)| exercises_in(text)).collect());
+    &BY_LESSON[index]
 }
 
-/// Returns what a learner is ready for after a built-in exercise. A task leads on through the course,
-/// and any other exercise first to the next one of its lesson.
+/// Lists the quoted names in the `exercises` field of a lesson's source text.
+fn exercises_in(text: &str) -> Vec<&str> {
+    let list = builtin::field(text, "exercises").unwrap_or_default();
+    // Every second piece is inside a pair of quotes.
+    list.split('"').skip(1).step_by(2).collect()
+}
+
+/// Returns what to offer after a built-in exercise. A task leads to the next lesson. Any other
+/// exercise leads to the next exercise of its lesson, if there is one, and else to the next lesson.
 pub(crate) fn after_exercise(name: &str) -> Option<&'static str> {
-    next_in_course(name).or_else(|| {
-        let index = lesson_with_exercise(name)?;
-        let next = exercises(index).iter().skip_while(|exercise| **exercise != name).nth(1);
-        next.copied().or_else(|| next_in_course(LESSONS[index].0))
-    })
+    if let Some(next_lesson) = next_in_course(name) {
+        return Some(next_lesson);
+    }
+    let index = lesson_with_exercise(name)?;
+    let next_exercise = exercises(index).iter().skip_while(|exercise| **exercise != name).nth(1);
+    next_exercise.copied().or_else(|| next_in_course(name_at(index)))
 }
 
 /// Returns the name of the built-in lesson that follows `name`.
 pub fn after(name: &str) -> Option<&'static str> {
-    let at = LESSONS.iter().position(|(known, _)| *known == name)?;
-    LESSONS.get(at + 1).map(|(next, _)| *next)
+    LESSONS.get(index_of(name)? + 1).map(|(next, _)| *next)
 }

@@ -289,7 +289,7 @@ fn an_exam_that_was_left_before_it_grew_still_asks_every_decision() {
     let end = former.beats.len() - 1;
     former.beats.drain(end - 6..end);
     let play = |tutor: &mut Tutor, run: &mut Session, decisions: usize| {
-        while !tutor.is_over() && tutor.halves()[1].asked < decisions {
+        while !tutor.is_over() && tutor.halves().questions.asked < decisions {
             _ = tutor.step(run, Input::Skip);
             tutor.step(run, Input::Next).expect("the step is done");
         }
@@ -298,5 +298,5 @@ fn an_exam_that_was_left_before_it_grew_still_asks_every_decision() {
     play(&mut tutor, &mut run, 4);
     let (mut tutor, mut run) = Tutor::resume(exam, tutor.progress(&run));
     play(&mut tutor, &mut run, usize::MAX);
-    assert_eq!(tutor.halves()[1].asked, 11);
+    assert_eq!(tutor.halves().questions.asked, 11);
 }

@@ -67,6 +67,7 @@ pub(crate) fn terms() -> impl Iterator<Item = &'static Term> {
 
 /// Finds a term by its name or an alias, ignoring case, punctuation and a plural `s`.
 pub(crate) fn find(query: &str) -> Option<&'static Term> {
+    // The keys are the names reduced by `letters` to their lower-case letters and digits.
     static BY_NAME: LazyLock<BTreeMap<String, &'static Term>> = LazyLock::new(|| {
         let mut by_name = BTreeMap::new();
         for term in terms() {
@@ -76,27 +77,39 @@ pub(crate) fn find(query: &str) -> Option<&'static Term> {
         }
         by_name
     });
-    let named = |query: &str| BY_NAME.get(&letters(query).collect::<String>()).copied();
-    named(query).or_else(|| named(query.trim().strip_suffix('s')?))
+    let look_up = |name: &str| BY_NAME.get(&letters(name).collect::<String>()).copied();
+    look_up(query).or_else(|| look_up(query.trim().strip_suffix('s')?))
 }
 
 /// Lists the terms that a text uses, in order of appearance. Where names overlap, as "gray failure"
 /// and "failure" do, the longer one wins.
 pub(crate) fn terms_used_in(text: &str) -> Vec<&'static Term> {
-    const NAME_WORDS_MAX: usize = 4;
-    let words: Vec<&str> =
-        text.split(|c: char| !c.is_alphanumeric() && c != '+').filter(|w| !w.is_empty()).collect();
-    let (mut found, mut at): (Vec<&Term>, usize) = (Vec::new(), 0);
-    while at < words.len() {
-        let mut lengths = (1..=NAME_WORDS_MAX.min(words.len() - at)).rev();
-        let named =
-            lengths.find_map(|length| Some((find(&words[at..at + length].join(" "))?, length)));
-        if let Some((term, _)) =
-            named.filter(|(term, _)| found.iter().all(|it| it.name != term.name))
-        {
-            found.push(term);
+    // `+` does not split a word, because terms such as `2f+1` contain it.
+    let is_separator = |character: char| !character.is_alphanumeric() && character != '+';
+    let words: Vec<&str> = text.split(is_separator).filter(|word| !word.is_empty()).collect();
+
+    let mut used: Vec<&Term> = Vec::new();
+    let mut position = 0;
+    while position < words.len() {
+        let Some((term, word_count)) = longest_leading_term(&words[position..]) else {
+            position += 1;
+            continue;
+        };
+        if used.iter().all(|earlier| earlier.name != term.name) {
+            used.push(term);
         }
-        at += named.map_or(1, |(_, length)| length);
+        position += word_count;
     }
-    found
+    used
+}
+
+/// Returns the term with the longest name that `words` start with, and that name's length in words.
+fn longest_leading_term(words: &[&str]) -> Option<(&'static Term, usize)> {
+    const NAME_WORDS_MAX: usize = 4;
+    for word_count in (1..=NAME_WORDS_MAX.min(words.len())).rev() {
+        if let Some(term) = find(&words[..word_count].join(" ")) {
+            return Some((term, word_count));
+        }
+    }
+    None
 }

@@ -1,4 +1,8 @@
-//! How far a lesson's runs have been computed, shared with the thread that waits for them.
+//! A progress meter for the simulation that a lesson needs before it can show its next page.
+//!
+//! The thread that simulates updates the meter. The thread that waits reads it, and can cancel the
+//! work. Progress is counted in *beats*, the pages of a lesson, and in simulated time within a
+//! beat.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -6,9 +10,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use crate::sim::Span;
 
-/// A clone reads and changes the same meter. Unless someone asks it to stop, it has no effect on a run.
+/// A shared handle: all clones read and update the same counters. The meter affects a run only if
+/// it is asked to stop.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Meter(Arc<Readings>);
+pub(crate) struct Meter {
+    readings: Arc<Readings>,
+}
 
 #[derive(Debug, Default)]
 struct Readings {
@@ -31,62 +38,71 @@ impl Count {
         self.total.store(total, Relaxed);
     }
 
-    /// Returns the share that is done, counting `part` of one more. `None` if there is no total.
-    fn share(&self, part: f64) -> Option<f64> {
+    /// Returns the fraction that is done, or `None` if the total is unknown. `partial_unit` is the
+    /// finished fraction of the unit in progress.
+    fn fraction_done(&self, partial_unit: f64) -> Option<f64> {
         let total = self.total.load(Relaxed);
         if total == 0 {
             return None;
         }
-        Some(((self.done.load(Relaxed) as f64 + part) / total as f64).min(1.0))
+        let done = self.done.load(Relaxed) as f64 + partial_unit;
+        Some((done / total as f64).min(1.0))
     }
 }
 
 impl Meter {
-    /// Says that `done` of `total` beats have been played again.
+    /// Records that `done` of `total` beats have been replayed.
+    /// Also clears the count of simulated time, which is per beat.
     pub fn count_beats(&self, done: usize, total: usize) {
-        self.0.beats.set(done as u64, total as u64);
+        self.readings.beats.set(done as u64, total as u64);
         self.expect_time(Span::ZERO);
     }
 
-    /// Says that the runs are about to simulate this much time in all.
+    /// Sets the total time that the runs are about to simulate.
     pub fn expect_time(&self, total: Span) {
-        self.0.time.set(0, total.0);
+        self.readings.time.set(0, total.0);
     }
 
+    /// Adds to the time that has been simulated.
     pub fn count_time(&self, simulated: Span) {
-        self.0.time.done.fetch_add(simulated.0, Relaxed);
+        self.readings.time.done.fetch_add(simulated.0, Relaxed);
     }
 
     /// Returns whether the work must be abandoned. Its result is then incomplete.
+    ///
+    /// The simulating thread polls this. The call acknowledges a pending request to stop, which
+    /// [`Meter::has_stopped`] reports from then on.
     pub fn must_stop(&self) -> bool {
-        if self.0.is_asked_to_stop.load(Relaxed) {
-            self.0.has_stopped.store(true, Relaxed);
+        if self.readings.is_asked_to_stop.load(Relaxed) {
+            self.readings.has_stopped.store(true, Relaxed);
         }
         self.has_stopped()
     }
 
     /// Returns whether any work has been abandoned. A request that came too late does not count.
     pub fn has_stopped(&self) -> bool {
-        self.0.has_stopped.load(Relaxed)
+        self.readings.has_stopped.load(Relaxed)
     }
 }
 
-/// The side of the waiting thread. The web build has no second thread to wait on.
+/// The methods that the waiting thread calls. The web build has no such thread.
 #[cfg_attr(not(feature = "terminal"), expect(dead_code))]
 impl Meter {
-    /// Returns the share of the work that is done, from 0 to 1, if the work has said how much there is.
-    pub fn share(&self) -> Option<f64> {
-        let of_beat = self.0.time.share(0.0);
-        self.0.beats.share(of_beat.unwrap_or(0.0)).or(of_beat)
+    /// Returns the fraction of the work that is done, or `None` if the total is unknown.
+    pub fn fraction_done(&self) -> Option<f64> {
+        let current_beat = self.readings.time.fraction_done(0.0);
+        let all_beats = self.readings.beats.fraction_done(current_beat.unwrap_or(0.0));
+        // If no beats are being counted, the simulated time is the only measure of progress.
+        all_beats.or(current_beat)
     }
 
     pub fn ask_to_stop(&self) {
-        self.0.is_asked_to_stop.store(true, Relaxed);
+        self.readings.is_asked_to_stop.store(true, Relaxed);
     }
 
     pub fn reset(&self) {
         self.count_beats(0, 0);
-        self.0.is_asked_to_stop.store(false, Relaxed);
-        self.0.has_stopped.store(false, Relaxed);
+        self.readings.is_asked_to_stop.store(false, Relaxed);
+        self.readings.has_stopped.store(false, Relaxed);
     }
 }

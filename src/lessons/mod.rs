@@ -38,8 +38,8 @@ mod version;
 
 pub use builtin::{COURSE, LESSONS, START, after, find, heading};
 pub(crate) use builtin::{
-    EXAM, Exercise, GUIDED_CASE, TASKS, after_exercise, exercise_after, in_course_order, label,
-    lesson_with_exercise, next_in_course, task_after,
+    EXAM, GUIDED_CASE, Practice, TASKS, after_exercise, in_course_order, label,
+    lesson_with_exercise, next_in_course, practice_after, task_after,
 };
 pub use conditions::predicate::Predicate;
 pub use conditions::{Match, PredicateContext};

@@ -1,7 +1,23 @@
 //! The content of a lesson page, as plain data for both the TUI and text output.
+//!
+//! A [`Page`] is a list of [`Block`]s to read and of [`Offer`]s, the keys that the learner can
+//! press. Each key sends an [`Input`] to the lesson. [`Page::plain`] prints a page like this:
+//!
+//! ```text
+//! Crash-stop (2/5, check)          title, step number and kind of step
+//!
+//! Has n1 crashed?                  Block::Question
+//!
+//!   1  Yes                         Block::Choice
+//!   2  We cannot tell              Block::Choice
+//!
+//! 1/2: choose | x: give up         offers
+//! ```
 
 #[doc(hidden)]
 pub use crate::compat::types::lessons_page::*;
+use itertools::Itertools;
+
 use crate::sim::{EventId, Instant};
 
 /// A page of a lesson.
@@ -214,25 +230,29 @@ impl Page {
     /// Returns the input that runs the experiment bound to the key `letter`, if that experiment is
     /// available.
     pub fn probe(&self, letter: char) -> Option<Input> {
-        let place = usize::from((letter as u8).checked_sub(b'a')?);
-        let fits = |offer: &Offer| matches!(offer.input, Input::Probe(last) if place <= last);
-        self.offers.iter().any(fits).then_some(Input::Probe(place))
+        let index = usize::from((letter as u8).checked_sub(b'a')?);
+        // One offer covers all the experiments, and holds the index of the last.
+        let covers_index =
+            |offer: &Offer| matches!(offer.input, Input::Probe(last) if index <= last);
+        self.offers.iter().any(covers_index).then_some(Input::Probe(index))
     }
 
     /// Formats the page as plain text.
     pub fn plain(&self) -> String {
         let mut text = format!("{} ({}/{}, {})\n", self.title, self.beat, self.of, self.kind);
-        let mut last: Option<&Block> = None;
+        let mut previous: Option<&Block> = None;
         for block in &self.blocks {
-            if !last.is_some_and(|last| last.goes_on(block)) {
+            let continues_previous = previous.is_some_and(|previous| previous.goes_on(block));
+            if !continues_previous {
                 text.push('\n');
             }
             text.push_str(&block.plain());
             text.push('\n');
-            last = Some(block);
+            previous = Some(block);
         }
-        let offers = self.offers.iter().map(|offer| format!("{}: {}", offer.key, offer.does));
-        let offers = offers.collect::<Vec<_>>().join(" | ");
+
+        let offers =
+            self.offers.iter().map(|offer| format!("{}: {}", offer.key, offer.does)).join(" | ");
         if !offers.is_empty() {
             text.extend(["\n", &offers, "\n"]);
         }
@@ -280,28 +300,35 @@ impl Block {
             }
             Block::Reply { to, text, .. } => format!("{} {text}", to.word()).trim().to_owned(),
             Block::Hint { number, of, text } => format!("Hint {number} of {of}: {text}"),
-            Block::Lanes(lanes) => {
-                let line = |lane: &Lane| match &lane.ends {
-                    Some((at, text)) => format!("  {:<12} {at}  {text}", lane.name),
-                    None => format!("  {:<12} {NONE_SO_FAR}", lane.name),
-                };
-                lanes.iter().map(line).collect::<Vec<_>>().join("\n")
-            }
+            Block::Lanes(lanes) => lanes.iter().map(Lane::plain).join("\n"),
             Block::Said { rows, checked } => {
-                let row = |row: &Row| {
-                    let Row { about, said, sure, was, .. } = row;
-                    format!("{about}: you predicted \"{said}\" ({sure}); the result: {was}")
-                };
-                let checked = checked.map(|(right, of)| format!("Check: {right} of {of}"));
-                rows.iter().map(row).chain(checked).collect::<Vec<_>>().join("\n")
+                let mut lines: Vec<String> = rows.iter().map(Row::plain).collect();
+                if let Some((correct, total)) = checked {
+                    lines.push(format!("Check: {correct} of {total}"));
+                }
+                lines.join("\n")
             }
-            Block::Options(options) => (1..)
-                .zip(options)
-                .map(|(digit, text)| format!("  {digit} {text}"))
-                .collect::<Vec<_>>()
-                .concat(),
+            Block::Options(options) => {
+                (1..).zip(options).map(|(digit, text)| format!("  {digit} {text}")).join("")
+            }
             Block::Source(text) => format!("  source: {text}"),
         }
+    }
+}
+
+impl Lane {
+    fn plain(&self) -> String {
+        match &self.ends {
+            Some((at, text)) => format!("  {:<12} {at}  {text}", self.name),
+            None => format!("  {:<12} {NONE_SO_FAR}", self.name),
+        }
+    }
+}
+
+impl Row {
+    fn plain(&self) -> String {
+        let Row { about: question, said: prediction, sure: confidence, was: result, .. } = self;
+        format!("{question}: you predicted \"{prediction}\" ({confidence}); the result: {result}")
     }
 }
 
@@ -360,4 +387,11 @@ pub enum Input {
     /// Leaves the lesson so that the learner can experiment freely with the run, or returns to the
     /// lesson.
     FreePlay,
+}
+
+impl Input {
+    /// Returns the digit key that selects the option with this index.
+    pub(super) const fn choose(index: usize) -> Input {
+        Input::Digit(index as u8 + 1)
+    }
 }

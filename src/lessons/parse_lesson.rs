@@ -1,4 +1,7 @@
 //! Parses and validates a lesson file.
+//!
+//! A file of format version 1 or 2 is deserialised into a [`Lesson`] and then validated. A file of
+//! version 3 has its own reader, in `course`, whose result is wrapped in a `Lesson`.
 
 use super::format::Lesson;
 use super::{course, validate, version};
@@ -13,6 +16,8 @@ use crate::sim::script::directive;
 /// Fails if the text is not a valid lesson, reporting the file, line, column, offending text and
 /// what was expected.
 pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
+    // The file may have been written for an earlier release's built-in scenarios. If it is invalid
+    // with the current ones, it is read again with those.
     revisions::read_current_or_former(text, |text| {
         let (lesson, problems) = read_with_problems(name, text)?;
         match problems.into_iter().next() {
@@ -24,30 +29,45 @@ pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
 
 /// Parses a lesson and lists all its validation errors, in file order.
 pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<Problem>), Report> {
-    let blame_version = |report| version::mismatch(text).map_or(report, |it| it.report(name, text));
+    // If the file's version does not match its content, that explains a parse error best.
+    let prefer_version_error = |parse_error| match version::mismatch(text) {
+        Some(problem) => problem.report(name, text),
+        None => parse_error,
+    };
     if version::is_course_lesson(text) {
-        return Ok((
-            course::read(name, text).map_err(blame_version)?.into_lesson(text),
-            Vec::new(),
-        ));
+        let course_lesson = course::read(name, text).map_err(prefer_version_error)?;
+        return Ok((course_lesson.into_lesson(text), Vec::new()));
     }
-    let mut lesson: Lesson = read_ron(name, text).map_err(blame_version)?;
+
+    let mut lesson: Lesson = read_ron(name, text).map_err(prefer_version_error)?;
     refuse_directives(&lesson).map_err(|problem| problem.report(name, text))?;
-    let own = lesson.scenario.put_in_place(&[Field("scenario"), Item(0)]);
-    own.map_err(|problem| problem.report(name, text))?;
-    let steps = lesson.beats.iter_mut().enumerate();
-    for (k, scene) in steps.filter_map(|(k, step)| Some((k, step.scene_mut()?))) {
-        let path = [Field("beats"), Item(k), Field("scene"), Field("scenario"), Item(0)];
-        let world = scene.scenario.as_mut().map_or(Ok(()), |world| world.put_in_place(&path));
-        world.map_err(|problem| problem.report(name, text))?;
-    }
+    resolve_scenarios(&mut lesson).map_err(|problem| problem.report(name, text))?;
     let problems = validate::validate_lesson(&lesson);
     Ok((lesson, problems))
 }
 
+/// Rejects an entry of `figures` (the numbers that the lesson's text may quote) that would be
+/// mistaken for a directive: a string with a reserved prefix, in which faultlab stores data.
 fn refuse_directives(lesson: &Lesson) -> Result<(), Problem> {
-    lesson.figures.iter().enumerate().try_for_each(|(index, figure)| {
-        let path = [Field("figures"), Item(index)];
-        directive::refuse(figure).map_err(|why| Problem::at(&path, why, "a figure such as `90 ms`"))
-    })
+    for (index, figure) in lesson.figures.iter().enumerate() {
+        if let Err(message) = directive::check_not_reserved(figure) {
+            let path = [Field("figures"), Item(index)];
+            return Err(Problem::at(&path, message, "a figure such as `90 ms`"));
+        }
+    }
+    Ok(())
+}
+
+/// Loads the scenarios that the lesson and its questions refer to by name.
+fn resolve_scenarios(lesson: &mut Lesson) -> Result<(), Problem> {
+    lesson.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
+    for (index, step) in lesson.beats.iter_mut().enumerate() {
+        if let Some(scene) = step.scene_mut()
+            && let Some(scenario) = &mut scene.scenario
+        {
+            let path = [Field("beats"), Item(index), Field("scene"), Field("scenario"), Item(0)];
+            scenario.put_in_place(&path)?;
+        }
+    }
+    Ok(())
 }

@@ -1,34 +1,59 @@
-//! The daily review. It asks one question on each lesson that is due, and never the lesson's own.
+//! Plans the daily review, which asks one question about each lesson that is due.
 //!
-//! The questions come from a bank, in which `revisit` names the lesson that each is about. A lesson
-//! is due if one of its answers is, or if it is finished and its own interval is over.
+//! The questions come from a separate question bank, never from the lesson itself. Each names its
+//! lesson in the field `revisit`, and is scheduled in the exam's saved progress.
+//!
+//! A *schedule* ([`Due`]) holds the day of the next review and the interval that leads up to it. A
+//! lesson is due if one of the learner's earlier answers about it is due, or if the learner has
+//! finished the lesson and the lesson's own schedule has come due.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
+use super::builtin::{index_in_course, name_at};
 use super::format::{Lesson, LessonStep};
 use super::glossary::{self, See};
-use super::progress::review_schedule::INTERVAL_DAYS_MAX;
+use super::progress::review_schedule::{Due, INTERVAL_DAYS_MAX};
 use super::tutor::spaced_review::{Card, built_in};
 use super::{COURSE, EXAM, LESSONS, LessonProgress, read_lesson};
-use crate::sim::collections::Sort;
 
 pub(super) const BANK: &str = include_str!("../../assets/review.ron");
 /// The key of a lesson's own schedule, among those of its answers. No step can have this name.
 const SCHEDULE: &str = "review:lesson";
 
+/// The urgency of a lesson that is due only because its interval is over. Lower is more urgent.
+const LEAST_URGENT: u8 = u8::MAX;
+
+/// The learner's progress, by lesson name.
 type Saved = BTreeMap<String, LessonProgress>;
 
-/// A lesson that is due.
+/// One item of the review: a lesson that is due, and the question to ask about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Topic {
     pub lesson: &'static str,
     /// The name of the bank's question that was asked least recently.
     pub question: &'static str,
-    /// The answers that made the lesson due.
+    /// The earlier answers that made the lesson due, each identified by its lesson and step name.
     answers: Vec<Card>,
 }
 
+/// Identifies a review schedule in the learner's saved progress.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ScheduleId<'a> {
+    pub lesson: &'a str,
+    /// The schedule's key within the lesson's progress.
+    pub key: &'a str,
+}
+
+/// An earlier answer that is due for review.
+struct DueAnswer {
+    urgency: u8,
+    /// The lesson of the course that the question is about.
+    lesson: &'static str,
+    card: Card,
+}
+
+/// Returns the question bank.
 pub(crate) fn bank() -> &'static Lesson {
     static PARSED: OnceLock<Lesson> = OnceLock::new();
     PARSED.get_or_init(|| read_lesson("review.ron", BANK).expect("a test checks the bank"))
@@ -36,30 +61,22 @@ pub(crate) fn bank() -> &'static Lesson {
 
 /// Lists the lessons that are due, starting with the most confident mistakes.
 pub(crate) fn due(saved: &Saved, today: u32) -> Vec<Topic> {
-    let mut answers: Vec<(u8, &str, Card)> = Vec::new();
-    for (name, kept) in LESSONS.iter().filter_map(|(name, _)| Some((*name, saved.get(*name)?))) {
-        for (urgency, step) in kept.due_questions(today) {
-            let card = Card { lesson: name.to_owned(), beat: step.to_owned() };
-            answers.extend(subject(name, step).map(|lesson| (urgency, lesson, card)));
-        }
-    }
+    let due_answers = due_answers(saved, today);
+
     let mut topics: Vec<(u8, Topic)> = Vec::new();
-    for (lesson, _) in &LESSONS[..COURSE] {
-        let own = || answers.iter().filter(|(_, subject, _)| subject == lesson);
-        let urgency = own().map(|(urgency, ..)| *urgency).min();
-        let Some(urgency) = urgency.or_else(|| is_due(saved, lesson, today).then_some(u8::MAX))
-        else {
-            continue;
+    for &(lesson, _) in &LESSONS[..COURSE] {
+        let about_lesson = due_answers.iter().filter(|answer| answer.lesson == lesson);
+        let urgency = match about_lesson.clone().map(|answer| answer.urgency).min() {
+            Some(urgency) => urgency,
+            None if is_interval_over(saved, lesson, today) => LEAST_URGENT,
+            None => continue,
         };
-        let asked_on = |step: &&LessonStep| {
-            let due = saved.get(EXAM)?.due.get(step.name())?;
-            Some(due.day.saturating_sub(due.gap))
-        };
-        let answers = own().map(|(.., card)| card.clone()).collect();
-        let question = questions(lesson).min_by_key(asked_on).map(LessonStep::name);
-        topics.extend(question.map(|question| (urgency, Topic { lesson, question, answers })));
+        let Some(question) = least_recent_question(saved, lesson) else { continue };
+        let answers = about_lesson.map(|answer| answer.card.clone()).collect();
+        topics.push((urgency, Topic { lesson, question, answers }));
     }
-    topics.order_by_key(|(urgency, _)| *urgency);
+
+    topics.sort_by_key(|(urgency, _)| *urgency);
     topics.into_iter().map(|(_, topic)| topic).collect()
 }
 
@@ -68,44 +85,83 @@ pub(crate) fn next_day(saved: &Saved, today: u32) -> Option<u32> {
     (today..=today + INTERVAL_DAYS_MAX).find(|day| !due(saved, *day).is_empty())
 }
 
+/// Lists the bank's questions about a lesson.
 pub(super) fn questions(lesson: &str) -> impl Iterator<Item = &'static LessonStep> {
-    bank().beats.iter().filter(move |step| step.recommended_lesson() == Some(lesson))
+    bank().steps().iter().filter(move |step| step.recommended_lesson() == Some(lesson))
 }
 
-/// Returns whether a finished lesson is due although none of its answers is.
-fn is_due(saved: &Saved, lesson: &str, today: u32) -> bool {
-    let Some(kept) = saved.get(lesson).filter(|kept| kept.finished > 0) else { return false };
-    // Earlier releases scheduled the bank's questions instead of the lesson.
-    let earlier = || questions(lesson).filter_map(|it| saved.get(EXAM)?.due.get(it.name()));
-    let own = kept.due.get(SCHEDULE).map(|due| due.day);
-    own.or_else(|| earlier().map(|due| due.day).min()) <= Some(today)
+/// Lists the answers that are due, from all built-in lessons and exercises.
+fn due_answers(saved: &Saved, today: u32) -> Vec<DueAnswer> {
+    let mut answers = Vec::new();
+    for &(name, _) in LESSONS {
+        let Some(progress) = saved.get(name) else { continue };
+        for question in progress.due_questions(today) {
+            let Some(lesson) = lesson_about(name, question.step) else { continue };
+            let card = Card { lesson: name.to_owned(), beat: question.step.to_owned() };
+            answers.push(DueAnswer { urgency: question.urgency, lesson, card });
+        }
+    }
+    answers
 }
 
-/// Returns the lesson of the course that a built-in lesson's question is about.
-fn subject(name: &'static str, step: &str) -> Option<&'static str> {
-    if LESSONS[..COURSE].iter().any(|(known, _)| *known == name) {
-        return Some(name);
+/// Returns the name of the bank's question about a lesson that was asked longest ago, or never.
+fn least_recent_question(saved: &Saved, lesson: &str) -> Option<&'static str> {
+    // The due day minus the interval is the day of the last review. A question that was never asked
+    // gets `None`, which sorts first.
+    let last_asked_day = |question: &&LessonStep| {
+        schedule_of(saved, question).map(|due| due.day.saturating_sub(due.gap))
+    };
+    questions(lesson).min_by_key(last_asked_day).map(LessonStep::name)
+}
+
+/// Returns the schedule of one of the bank's questions, if it has been asked.
+fn schedule_of(saved: &Saved, question: &LessonStep) -> Option<Due> {
+    saved.get(EXAM)?.due.get(question.name()).copied()
+}
+
+/// Returns whether a lesson is finished, and either its interval is over or it has none yet.
+fn is_interval_over(saved: &Saved, lesson: &str, today: u32) -> bool {
+    let Some(progress) = saved.get(lesson) else { return false };
+    if progress.finished == 0 {
+        return false;
     }
-    let steps = &built_in(name)?.beats;
-    if name == EXAM {
-        return steps
-            .iter()
-            .chain(&bank().beats)
-            .find(|it| it.name() == step)?
-            .recommended_lesson();
+    let due_day = match progress.due.get(SCHEDULE) {
+        Some(due) => Some(due.day),
+        // Earlier releases scheduled the bank's questions instead of the lesson.
+        None => questions(lesson).filter_map(|step| Some(schedule_of(saved, step)?.day)).min(),
+    };
+    due_day.is_none_or(|day| day <= today)
+}
+
+/// Returns the lesson of the course that a question is about. `source` names the built-in lesson,
+/// exercise or exam that asked it.
+fn lesson_about(source: &'static str, question: &str) -> Option<&'static str> {
+    if index_in_course(source).is_some() {
+        return Some(source);
     }
+    let steps = built_in(source)?.steps();
+    if source == EXAM {
+        let step = steps.iter().chain(bank().steps()).find(|step| step.name() == question)?;
+        return step.recommended_lesson();
+    }
+
+    // An exercise belongs to the lesson that teaches one of its glossary terms.
     let LessonStep::End(end) = steps.last()? else { return None };
     end.terms.iter().find_map(|term| match &glossary::find(term)?.see {
-        See::Lesson(lesson) => LESSONS[..COURSE].iter().map(|it| it.0).find(|it| it == lesson),
+        See::Lesson(lesson) => index_in_course(lesson).map(name_at),
         See::Scenario(_) => None,
     })
 }
 
 impl Topic {
-    /// Lists what the answer to this topic's question reschedules.
-    pub fn schedules(&self) -> impl Iterator<Item = (&str, &str)> {
-        let answers = self.answers.iter().map(|card| (card.lesson.as_str(), card.beat.as_str()));
-        let question = (EXAM, self.question);
-        answers.filter(move |it| *it != question).chain([(self.lesson, SCHEDULE), question])
+    /// Lists the schedules that answering this topic's question updates: those of the due
+    /// answers, the lesson and the question itself.
+    pub fn schedules(&self) -> impl Iterator<Item = ScheduleId<'_>> {
+        let question = ScheduleId { lesson: EXAM, key: self.question };
+        let answers =
+            self.answers.iter().map(|card| ScheduleId { lesson: &card.lesson, key: &card.beat });
+        // The question may itself be one of the due answers. List its schedule only once.
+        let other_answers = answers.filter(move |answer| *answer != question);
+        other_answers.chain([ScheduleId { lesson: self.lesson, key: SCHEDULE }, question])
     }
 }

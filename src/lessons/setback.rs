@@ -1,4 +1,11 @@
 //! Finds out whether a resumed lesson is behind the point at which the learner left it.
+//!
+//! A `Tutor` plays exercises, and a `Player` the lessons of the course. A *beat* is one page of
+//! such a lesson, and a *decision* is a beat whose answer is saved.
+//!
+//! The saved progress counts the beats that the learner has passed in `reached`, and completed
+//! attempts in `finished`. A `Player` resumes just after the last saved answer, so the learner may
+//! have to read some beats again even if the lesson has not changed.
 
 use super::course::format::ANSWER_PREFIX;
 use super::course::player::Player;
@@ -9,7 +16,7 @@ use super::{LessonProgress, Tutor};
 pub(crate) enum Setback {
     /// The lesson starts again, because only answers are saved and there are none yet.
     NothingAnswered,
-    /// For the same reason, it goes on just after the last answer.
+    /// The lesson continues just after the last answer, because later pages are not saved.
     LastAnswer,
     /// The lesson has changed, and starts again.
     Start,
@@ -20,46 +27,73 @@ pub(crate) enum Setback {
 impl Setback {
     /// Compares a tutor that has just resumed with the progress that it was given.
     pub fn of_tutor(tutor: &Tutor, saved: &LessonProgress) -> Option<Setback> {
+        // The resume point lists the start of every step up to the one that the learner left.
         let left_at = saved.place.as_ref()?.starts.len().saturating_sub(1);
-        (tutor.step_index() < left_at).then(|| Setback::of_change(tutor.step_index()))
+        let resumed_at = tutor.step_index();
+        (resumed_at < left_at).then(|| Setback::of_change(resumed_at))
     }
 
     /// Compares a player that has just resumed with its progress.
     pub fn of_player(player: &Player) -> Option<Setback> {
-        let (saved, played) = (&player.progress, player.position().0 - 1);
         if player.is_over {
             return None;
         }
-        if saved.lesson != player.lesson.outline_hash() && has_changed(player) {
+        let saved = &player.progress;
+        let played = beats_played(player);
+        // `saved.lesson` is the hash that the lesson had when the progress was saved.
+        if saved.lesson != player.lesson.outline_hash() && is_from_other_revision(player) {
             return Some(Setback::of_change(played));
         }
-        match played {
-            // Nobody gets past a decision without a saved answer.
-            _ if player.is_open() || saved.reached <= played => None,
-            0 => (saved.finished == 0).then_some(Setback::NothingAnswered),
-            _ => Some(Setback::LastAnswer),
+
+        // There is no setback if the learner never got further, or if the current beat is an
+        // unanswered decision: had the learner passed it, its answer would have been saved.
+        if player.is_open() || saved.reached <= played {
+            None
+        } else if played > 0 {
+            Some(Setback::LastAnswer)
+        } else if saved.finished == 0 {
+            Some(Setback::NothingAnswered)
+        } else {
+            // `reached` is left over from a finished attempt, and a new attempt is beginning.
+            None
         }
     }
 
+    /// Returns the setback of a changed lesson that resumes after this many steps.
     const fn of_change(steps_played: usize) -> Setback {
         if steps_played == 0 { Setback::Start } else { Setback::EarlierStep }
     }
 }
 
-/// Returns whether the current attempt was saved by another revision of the lesson.
-fn has_changed(player: &Player) -> bool {
-    let (saved, played) = (&player.progress, player.position().0 - 1);
-    let keys: Vec<Option<String>> = player.lesson.beats().map(|it| it.1.key()).collect();
-    let answers = saved.current_answers().into_keys();
-    let answered: Vec<_> = answers.filter(|it| it.starts_with(ANSWER_PREFIX)).map(Some).collect();
-    let next_decision = (played..keys.len()).find(|it| keys[*it].is_some()).unwrap_or(keys.len());
+/// Returns the number of beats before the current one.
+fn beats_played(player: &Player) -> usize {
+    let beat_number = player.position().reached;
+    beat_number - 1
+}
 
-    // Its question has been removed, or now follows a new one.
-    let has_stray_answer = answered.iter().any(|it| !keys[..=played].contains(it));
+/// Returns whether the current attempt was saved by another revision of the lesson.
+fn is_from_other_revision(player: &Player) -> bool {
+    let saved = &player.progress;
+    let played = beats_played(player);
+    // The key under which each beat's answer is saved. Only decisions have one.
+    let beat_keys: Vec<Option<String>> =
+        player.lesson.beats().map(|(_, beat)| beat.key()).collect();
+    let answer_keys: Vec<String> =
+        saved.current_answers().into_keys().filter(|key| key.starts_with(ANSWER_PREFIX)).collect();
+    let next_decision = (played..beat_keys.len())
+        .find(|index| beat_keys[*index].is_some())
+        .unwrap_or(beat_keys.len());
+
+    // An answer is stray if its question has been removed, or now follows a new one.
+    let was_asked = |key: &String| beat_keys[..=played].iter().flatten().any(|asked| asked == key);
+    let has_stray_answer = !answer_keys.iter().all(was_asked);
+    // The first attempt had got past a decision that has no saved answer.
     let was_further = saved.finished == 0 && saved.reached > next_decision;
     // Only lessons of the earlier formats have a resume point.
-    let was_older_format = saved.answers.keys().all(|it| !it.starts_with(ANSWER_PREFIX))
-        && saved.place.as_ref().is_some_and(|it| it.starts.len() > 1);
-    let has_lost_retry = saved.finished > 0 && !saved.is_passed() && answered.is_empty();
+    let was_older_format = saved.answers.keys().all(|key| !key.starts_with(ANSWER_PREFIX))
+        && saved.place.as_ref().is_some_and(|resume_point| resume_point.starts.len() > 1);
+    // After a failed attempt, a player normally resumes at that attempt's end, where the learner
+    // can retry. This player has begun a new attempt instead.
+    let has_lost_retry = saved.finished > 0 && !saved.is_passed() && answer_keys.is_empty();
     has_stray_answer || was_further || was_older_format || has_lost_retry
 }

@@ -1,32 +1,40 @@
-//! The 30-minute path through the course: the first lesson, the nine classes, and Facebook.
+//! The 30-minute path through the course: the first lesson, a page for each of the nine failure
+//! classes, and the last lesson, on Facebook's outage.
 //!
-//! The two lessons keep their own progress. The path is saved as a lesson named [`PROGRESS_NAME`], so
-//! every release can read the file: `reached` counts its pages, and `finished` says that the learner
-//! has read the classes to their end.
+//! The two lessons keep their own progress. The path is saved as a lesson named [`PROGRESS_NAME`],
+//! so every release can read the file. The path reuses two fields of [`LessonProgress`]:
+//!
+//! | Position | Saved as |
+//! |---|---|
+//! | The first lesson | `reached` = 1 |
+//! | The page of the class with index `i` | `reached` = 2 + `i` |
+//! | The last lesson, or beyond | `finished` = 1 |
 
-use super::builtin::{COURSE, GUIDED_CASE, LESSONS};
+use super::builtin::{COURSE, GUIDED_CASE, LESSONS, name_at};
 use super::progress::LessonProgress;
 
 pub(crate) const PROGRESS_NAME: &str = "short-path";
 pub(crate) const TITLE: &str = "The 30-minute path";
-pub(crate) const FIRST_LESSON: &str = LESSONS[0].0;
-pub(crate) const LAST_LESSON: &str = LESSONS[COURSE - 1].0;
+pub(crate) const FIRST_LESSON: &str = name_at(0);
+pub(crate) const LAST_LESSON: &str = name_at(COURSE - 1);
 
-/// The value of `reached` in the first lesson, and at the first class.
+/// The value of `reached` during the first lesson.
 const BEGUN: usize = 1;
+/// The value of `reached` on the page of the first failure class.
 const FIRST_CLASS: usize = 2;
 
-/// Reads the saved progress with this name.
+/// A function that returns the saved progress of the lesson with the given name.
 pub(crate) type Saved<'a> = &'a dyn Fn(&str) -> LessonProgress;
 
+/// A position on the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
     FirstLesson,
-    /// The failure class at this place in the order in which they are read.
+    /// The failure class with this index, in reading order.
     Class(usize),
     LastLesson,
     /// The path is over, and the course goes on with this lesson.
-    Rest(&'static str),
+    AfterPath(&'static str),
 }
 
 impl Stop {
@@ -38,6 +46,7 @@ impl Stop {
         } else if path.finished > 0 {
             Stop::LastLesson
         } else if path.reached >= FIRST_CLASS || saved(FIRST_LESSON).is_passed() {
+            // A learner who has passed the first lesson but opened no class page is at class 0.
             Stop::Class(path.reached.saturating_sub(FIRST_CLASS))
         } else {
             Stop::FirstLesson
@@ -46,8 +55,8 @@ impl Stop {
 
     /// Returns the first lesson that the path leaves out and the learner has not passed.
     pub fn after_path(saved: Saved<'_>) -> Stop {
-        let open = other_lessons().find(|name| !saved(name).is_passed());
-        Stop::Rest(open.unwrap_or(GUIDED_CASE))
+        let unpassed = other_lessons().find(|name| !saved(name).is_passed());
+        Stop::AfterPath(unpassed.unwrap_or(GUIDED_CASE))
     }
 
     /// Returns the progress to save on arriving here.
@@ -55,12 +64,13 @@ impl Stop {
         let empty = LessonProgress::default();
         match self {
             Stop::FirstLesson => LessonProgress { reached: BEGUN, ..empty },
-            Stop::Class(place) => LessonProgress { reached: FIRST_CLASS + place, ..empty },
-            Stop::LastLesson | Stop::Rest(_) => LessonProgress { finished: 1, ..empty },
+            Stop::Class(index) => LessonProgress { reached: FIRST_CLASS + index, ..empty },
+            Stop::LastLesson | Stop::AfterPath(_) => LessonProgress { finished: 1, ..empty },
         }
     }
 }
 
+/// Lists the lessons of the course that the path leaves out.
 fn other_lessons() -> impl Iterator<Item = &'static str> {
     LESSONS[1..COURSE - 1].iter().map(|(name, _)| *name)
 }

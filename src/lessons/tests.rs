@@ -77,7 +77,7 @@ fn a_review_asks_another_question_each_time_and_never_the_lessons_own() {
         let mut saved = BTreeMap::from([(name.to_owned(), finished)]);
         let asked = [100, 101].map(|today| {
             let [topic] = &review_plan::due(&saved, today)[..] else { panic!("{name}") };
-            for (lesson, key) in topic.schedules() {
+            for review_plan::ScheduleId { lesson, key } in topic.schedules() {
                 saved.entry(lesson.to_owned()).or_default().reviewed(key, false, today);
             }
             assert_eq!(review_plan::due(&saved, today), [], "{name}");

@@ -2,10 +2,11 @@
 //!
 //! A lesson's own name, such as `split`, is stored in progress and links, and so cannot change.
 
-use super::builtin::{COURSE, LESSONS};
+use super::builtin::{COURSE, name_at};
 use crate::lab::parse::translate_ron_errors::letters;
 
-/// The topics of each lesson: that of its file name, and then other terms of its title or class.
+/// The topics of each lesson, in course order. The first comes from the lesson's file name, and the
+/// others from its title or its failure class.
 const TOPICS: [&[&str]; COURSE] = [
     &["fault-error-failure"],
     &["crash-stop"],
@@ -29,13 +30,14 @@ pub(crate) fn all() -> Vec<&'static str> {
 
 /// Returns the name of the lesson on a topic. Case, separators and a plural `s` do not matter.
 pub(crate) fn lesson_on(typed: &str) -> Option<&'static str> {
-    let wanted = singular(typed);
+    let wanted = normalise(typed);
     let index =
-        TOPICS.iter().position(|topics| topics.iter().any(|topic| singular(topic) == wanted))?;
-    Some(LESSONS[index].0)
+        TOPICS.iter().position(|topics| topics.iter().any(|topic| normalise(topic) == wanted))?;
+    Some(name_at(index))
 }
 
-fn singular(topic: &str) -> String {
+/// Reduces a topic to its lower-case letters and digits, without a final `s`.
+fn normalise(topic: &str) -> String {
     let mut word: String = letters(topic).collect();
     if word.ends_with('s') {
         word.pop();
@@ -49,6 +51,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
+    use crate::lessons::LESSONS;
 
     #[test]
     fn the_name_of_a_lessons_file_is_one_of_its_topics() {

@@ -1,5 +1,6 @@
 //! Audience votes on a question, counted once before discussion and once after.
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use crate::english;
@@ -31,23 +32,25 @@ impl Votes {
     pub fn count(&mut self, text: &str, answers: usize) -> Result<(), String> {
         // Parse the vote counts. The error messages below never quote them, so that the audience
         // does not see the result early.
-        let parts = text.split(|c: char| c == ',' || c.is_whitespace()).filter(|s| !s.is_empty());
-        let hands: Option<Vec<u32>> =
-            parts.map(|part| part.parse().ok().filter(|n| *n <= VOTES_MAX)).collect();
+        let words =
+            text.split(|c: char| c == ',' || c.is_whitespace()).filter(|word| !word.is_empty());
+        let tally: Option<Vec<u32>> =
+            words.map(|word| word.parse().ok().filter(|count| *count <= VOTES_MAX)).collect();
         let expected = format!("expected {answers} numbers, such as {}", example_input(answers));
-        let Some(hands) = hands else {
+        let Some(tally) = tally else {
             return Err(format!("A count is not a number from 0 to {VOTES_MAX}; {expected}"));
         };
-        if hands.len() != answers {
-            return Err(format!("Found {}; {expected}", english::count(hands.len(), "number")));
+        if tally.len() != answers {
+            return Err(format!("Found {}; {expected}", english::count(tally.len(), "number")));
         }
-        if total(&hands) == 0 {
+        if total(&tally) == 0 {
             return Err("All counts are zero; expected at least one vote".to_owned());
         }
+
         if self.first.is_empty() {
-            self.first = hands;
+            self.first = tally;
         } else {
-            self.second = hands;
+            self.second = tally;
         }
         Ok(())
     }
@@ -68,8 +71,8 @@ impl Votes {
     /// or `55%` if the audience voted only once.
     pub(crate) fn format_percentages(&self, answer: usize) -> String {
         let tallies = [&self.first, &self.second].into_iter().filter(|tally| !tally.is_empty());
-        let shares = tallies.map(|tally| format!("{}%", scaled_share(tally, answer, 100)));
-        shares.collect::<Vec<_>>().join(" → ")
+        let mut shares = tallies.map(|tally| format!("{}%", scaled_share(tally, answer, 100)));
+        shares.join(" → ")
     }
 
     /// Formats the number of votes for an answer before and after the discussion: `12 → 25`, or
@@ -90,16 +93,15 @@ pub(crate) fn answer_letter(answer: usize) -> char {
 /// Returns the prompt that asks the presenter to enter the vote counts. `answers` is the number of
 /// answer options.
 pub(crate) fn prompt(answers: usize) -> String {
-    let labels: Vec<String> =
-        (0..answers).map(|answer| answer_letter(answer).to_string()).collect();
-    format!("How many votes for {}? For example: {}", labels.join(", "), example_input(answers))
+    let letters = (0..answers).map(answer_letter).join(", ");
+    format!("How many votes for {letters}? For example: {}", example_input(answers))
 }
 
 /// Returns example input for the vote prompt, with one count per answer option: `12 7 3` if
 /// `answers` is 3.
 fn example_input(answers: usize) -> String {
     let counts = ["12", "7", "3"].into_iter().chain(std::iter::repeat("1"));
-    counts.take(answers).collect::<Vec<_>>().join(" ")
+    counts.take(answers).join(" ")
 }
 
 /// Returns the number of votes in a tally.
@@ -110,8 +112,10 @@ pub(crate) fn total(tally: &[u32]) -> usize {
 /// Returns the fraction of the votes in `tally` that went to `answer`, as a rounded integer from 0
 /// to `scale`.
 pub(crate) fn scaled_share(tally: &[u32], answer: usize, scale: u16) -> u16 {
-    let (count, all) = (u64::from(tally.get(answer).copied().unwrap_or(0)), total(tally) as u64);
-    (count * u64::from(scale) + all / 2).checked_div(all).unwrap_or(0) as u16
+    let votes = u64::from(tally.get(answer).copied().unwrap_or(0));
+    let all_votes = total(tally) as u64;
+    // Add half of the divisor to round to the nearest integer. An empty tally gives 0.
+    (votes * u64::from(scale) + all_votes / 2).checked_div(all_votes).unwrap_or(0) as u16
 }
 
 #[cfg(test)]

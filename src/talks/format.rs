@@ -1,4 +1,12 @@
 //! The talk file format: the runs that a talk shows, and its steps.
+//!
+//! A talk file is RON. It lists *runs*, each a scenario and a seed, and *steps*, each of which
+//! plays a part of one run and then shows a caption. That is version 1. A file of version 2 lists
+//! slides instead, and the `deck` module converts it into the same types.
+//!
+//! Several Rust fields have older names than in the file: `beats` is `steps`, `words` is `terms`,
+//! `asks` is `poll`, `does` is `actions`, `says` is `caption`, `shows` is `verdict`, and `takes` is
+//! `duration`.
 
 use serde::{Deserialize, Serialize};
 
@@ -58,7 +66,8 @@ pub struct Run {
     /// crashes and restarts`.
     #[serde(default)]
     pub title: String,
-    /// Recorded user commands, if the talk was generated from an existing run.
+    /// Recorded user commands with their times in microseconds, if the talk was generated from an
+    /// existing run.
     #[serde(skip)]
     pub acts: Vec<Done>,
 }
@@ -194,11 +203,15 @@ impl Answer {
         }
     }
 
+    pub(crate) const fn is_right(&self) -> bool {
+        matches!(self, Answer::Right(..))
+    }
+
     /// Returns the misconception behind a wrong answer, or `None` for the correct one.
     pub fn misconception(&self) -> Option<&str> {
         match self {
             Answer::Right(..) => None,
-            Answer::Wrong(_, behind) => Some(behind),
+            Answer::Wrong(_, misconception) => Some(misconception),
         }
     }
 
@@ -213,7 +226,7 @@ impl Answer {
 impl Question {
     /// Returns the index of the correct answer.
     pub fn right(&self) -> Option<usize> {
-        self.answers.iter().position(|answer| matches!(answer, Answer::Right(..)))
+        self.answers.iter().position(Answer::is_right)
     }
 }
 
@@ -225,15 +238,15 @@ impl Run {
     /// Applies setting overrides to the run's scenario. Errors are reported at the run's `with`
     /// field.
     fn apply_overrides(&mut self, settings: &str) -> Result<(), Problem> {
-        crate::sim::script::directive::refuse(settings)
+        crate::sim::script::directive::check_not_reserved(settings)
             .map_err(|why| Problem::at(&[Field("with")], why, "settings such as `nodes = 5`"))?;
         // Drop the scenario's expectations and its place in the `faultlab matrix` table, which no
         // longer apply once its settings change.
-        let plain = Scenario { cell: None, expect: Vec::new(), ..self.scenario().clone() };
-        let changed = overrides::set(&plain, settings).map_err(|wrong| {
-            let message = format!("`{}`: {}", wrong.setting, wrong.wording.message);
-            let problem = Problem::at(&[Field("with")], message, wrong.wording.expected);
-            Problem { help: wrong.wording.help, ..problem }
+        let base = Scenario { cell: None, expect: Vec::new(), ..self.scenario().clone() };
+        let changed = overrides::set(&base, settings).map_err(|error| {
+            let message = format!("`{}`: {}", error.setting, error.wording.message);
+            let problem = Problem::at(&[Field("with")], message, error.wording.expected);
+            Problem { help: error.wording.help, ..problem }
         })?;
         self.scenario = ScenarioRef::Inline(Box::new(changed));
         Ok(())
@@ -247,7 +260,10 @@ impl Run {
         // Validate the scenario, and report errors under the path `scenario`. The path omits
         // `Item(0)`, because a file writes the scenario's fields directly inside `Inline(…)`.
         self.scenario().check().map_err(|problem| problem.under(&path[..1]))?;
-        self.with.clone().map_or(Ok(()), |settings| self.apply_overrides(&settings))
+        if let Some(settings) = self.with.clone() {
+            self.apply_overrides(&settings)?;
+        }
+        Ok(())
     }
 }
 
@@ -265,17 +281,19 @@ impl Talk {
         self.runs.iter().find(|run| run.name == name)
     }
 
-    /// Returns a copy of the talk in which `variant` replaces the main run of the step at index
-    /// `step`. The variant's settings and commands are applied, and all later steps are removed.
-    pub(crate) fn with_variant(&self, step: usize, variant: &Variant) -> Result<Talk, Problem> {
+    /// Returns a copy of the talk in which `variant` replaces the main run of the step at
+    /// `index`. The variant's settings and commands are applied, and all later steps are removed.
+    pub(crate) fn with_variant(&self, index: usize, variant: &Variant) -> Result<Talk, Problem> {
         let mut talk = self.clone();
-        talk.beats.truncate(step + 1);
-        let step = &mut talk.beats[step];
-        if let Some(does) = &variant.does {
-            step.does.clone_from(does);
+        talk.beats.truncate(index + 1);
+
+        let step = &mut talk.beats[index];
+        if let Some(commands) = &variant.does {
+            step.does.clone_from(commands);
         }
-        let run = talk.runs.iter_mut().find(|run| run.name == step.run);
-        if let Some((run, settings)) = run.zip(variant.with.as_ref()) {
+        if let Some(settings) = &variant.with
+            && let Some(run) = talk.runs.iter_mut().find(|run| run.name == step.run)
+        {
             run.apply_overrides(settings)?;
         }
         Ok(talk)
@@ -296,19 +314,22 @@ pub fn read_talk(name: &str, text: &str) -> Result<Talk, Report> {
     revisions::read_current_or_former(text, |text| read_as_written(name, text))
 }
 
+/// Parses and validates the text as it is, without trying to read it as an earlier release did.
 fn read_as_written(name: &str, text: &str) -> Result<Talk, Report> {
     if deck::is_deck(text) {
         return deck::read(name, text);
     }
     let mut talk: Talk = read_ron(name, text)?;
+    // A talk of slides that a program has serialised carries its source in a run's `with` field,
+    // which the checks below would reject. Accept it if it is exactly what that source generates.
     if deck::is_serialised(&talk) {
         return Ok(talk);
     }
-    for (k, run) in talk.runs.iter_mut().enumerate() {
-        run.resolve().map_err(|wrong| wrong.under(&[Field("runs"), Item(k)]).report(name, text))?;
+
+    for (index, run) in talk.runs.iter_mut().enumerate() {
+        let path = [Field("runs"), Item(index)];
+        run.resolve().map_err(|problem| problem.under(&path).report(name, text))?;
     }
-    match validate::first_problem(&talk) {
-        Some(problem) => Err(problem.report(name, text)),
-        None => Ok(talk),
-    }
+    validate::check_talk(&talk).map_err(|problem| problem.report(name, text))?;
+    Ok(talk)
 }

@@ -1,10 +1,14 @@
-//! Generates a talk from an incident. For each event in the incident's timeline, the audience is
-//! asked which failure class it belongs to. The talk ends with a what-if.
+//! Generates a talk from an incident, which is a model of a real outage.
+//!
+//! For each event in the incident's timeline, the audience is asked which failure class it belongs
+//! to. The talk ends with a *what-if*: a rerun with a change that might have prevented the outage.
+
+use std::cmp::Ordering;
 
 use super::format::{Answer, Question, Run, Talk, TalkStep};
 use super::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::incidents::scenario_reference::ScenarioRef;
-use crate::incidents::{Class, Incident, IncidentRun, Occurrence, Rerun};
+use crate::incidents::{Class, Incident, IncidentRun, Occurrence, Rerun, Statistic, Step};
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Span;
 
@@ -17,101 +21,133 @@ const DISTRACTORS: [(Class, &str); 5] = [
     (Class::Timing, "that is a correct but late response"),
 ];
 
-/// Maximum number of an incident's hypothetical changes (what-ifs) that become discussion questions
-/// on the handout.
+/// Maximum number of what-ifs that become discussion questions on the handout.
 const DISCUSSED_WHAT_IFS_MAX: usize = 3;
 
+/// The name of the closing step, and of its run.
+const WHAT_IF_NAME: &str = "the what-if";
+
+/// The answers to the closing question, from the smallest improvement to the largest.
+const IMPROVEMENTS: [&str; 3] = ["No better", "Somewhat better", "More than ten times better"];
+
 pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
-    let day = incident.actual_run();
-    let (mut steps, mut previous) = (Vec::new(), 0);
-    for (number, Occurrence { step, sample: at }) in day.timeline().into_iter().enumerate() {
-        // Ask the audience for the event's failure class. Skip the question if the event happens at
-        // the same time as the previous one, because the answer is then already on screen.
-        let asks = (at > previous).then(|| class_question(&day, step, number)).flatten();
-        let step = incident.step(step);
-        let notes = format!("{} {}", step.details, step.why);
-        let until = Some(Span(at as u64 * PERIOD.0));
-        let begins = Span(previous as u64 * PERIOD.0);
-        steps.push(TalkStep {
-            asks,
-            until,
-            notes,
-            ..caption_step(
-                &step.id,
-                begins,
-                if step.why.is_empty() { &step.details } else { &step.why },
-            )
-        });
-        previous = at;
-    }
-    let what_ifs = incident.what_ifs.iter().take(DISCUSSED_WHAT_IFS_MAX);
-    let discussion = what_ifs
-        .map(|what_if| format!("{} Predict the result, and say why.", what_if.description()));
+    let baseline = incident.actual_run();
+    let mut steps = timeline_steps(&baseline);
     let mut runs = vec![single_run(ScenarioRef::Incident(incident), incident.seed)];
-    if let Some((run, step)) = what_if_step(&day) {
+    if let Some((run, step)) = what_if_step(&baseline) {
         runs.push(run);
         steps.push(step);
     }
-    let words = incident.terms.0.clone();
+
+    let discussion = incident
+        .what_ifs
+        .iter()
+        .take(DISCUSSED_WHAT_IFS_MAX)
+        .map(|what_if| format!("{} Predict the result, and say why.", what_if.description()))
+        .collect();
     Talk {
         runs,
-        discussion: discussion.collect(),
+        discussion,
         beats: steps,
-        words,
+        words: incident.terms.0.clone(),
         ..empty_talk(incident.title.clone(), incident.summary.clone())
     }
 }
 
-/// Builds the closing step, in which the audience predicts the suggested what-if, and its run.
-fn what_if_step(baseline: &IncidentRun) -> Option<(Run, TalkStep)> {
-    const NAME: &str = "the what-if";
-    const CHANGES: [&str; 3] = ["No better", "Somewhat better", "More than ten times better"];
-    let incident = baseline.incident;
-    let index = incident.what_ifs.iter().position(|it| it.suggested).unwrap_or(0);
-    let what_if = incident.what_ifs.get(index)?;
-    let scenario = incident.scenario_with(&[index]).ok()?;
-    let rerun = Rerun::new(incident, scenario.clone(), incident.seed).finish();
-    let asks = incident.figures.iter().next().map(|(_, figure)| {
-        let [before, after] = [baseline, &rerun].map(|run| run.statistic(&figure.is));
-        let [from, to] = [baseline, &rerun].map(|run| run.statistic_text(&figure.is));
-        let right = usize::from(after < before) + usize::from(after < before / 10.0);
-        let answer = |(place, text): (usize, &str)| {
-            if place == right {
-                Answer::Right(text.into(), format!("{to} instead of {from}"))
-            } else {
-                Answer::Wrong(
-                    text.into(),
-                    format!("it does {} than that", if place < right { "better" } else { "worse" }),
-                )
-            }
-        };
-        let question =
-            format!("{} Predict \"{}\" (baseline: {from}).", what_if.description(), figure.label);
-        Question { question, answers: CHANGES.into_iter().enumerate().map(answer).collect() }
-    });
-    let step = TalkStep {
-        run: NAME.to_owned(),
-        asks,
-        until: Some(Span(incident.end().0)),
-        notes: what_if.description(),
-        ..caption_step(NAME, Span::ZERO, &rerun.what_if_result(&[index]))
-    };
-    let run = single_run(ScenarioRef::Inline(Box::new(scenario)), incident.seed);
-    Some((Run { name: NAME.to_owned(), ..run }, step))
+/// Builds one talk step for each event of the timeline, which plays from the previous event to that
+/// one. `baseline` is the run of the outage as it happened.
+fn timeline_steps(baseline: &IncidentRun) -> Vec<TalkStep> {
+    let mut steps = Vec::new();
+    let mut start = Span::ZERO;
+    for (index, Occurrence { step, sample }) in baseline.timeline().into_iter().enumerate() {
+        let event = baseline.incident.step(step);
+        // An incident is sampled once per `PERIOD`, so convert the sample index to a time.
+        let end = Span(sample as u64 * PERIOD.0);
+        // Skip the question if the event happens at the same time as the previous one, because the
+        // answer is then already on screen.
+        let question = if end > start { class_question(event, index) } else { None };
+        let caption = if event.why.is_empty() { &event.details } else { &event.why };
+        steps.push(TalkStep {
+            asks: question,
+            until: Some(end),
+            notes: format!("{} {}", event.details, event.why),
+            ..caption_step(&event.id, start, caption)
+        });
+        start = end;
+    }
+    steps
 }
 
-fn class_question(day: &IncidentRun, step: usize, number: usize) -> Option<Question> {
-    let step = day.incident.step(step);
-    let class = step.class?;
-    let others =
-        DISTRACTORS.iter().cycle().skip(number).filter(|(other, _)| *other != class).take(2);
-    let mut answers: Vec<Answer> =
-        others.map(|(other, means)| Answer::Wrong(other.title().into(), (*means).into())).collect();
-    let right =
-        Answer::Right(class.title().to_owned(), format!("and its role is {}", step.role_title()));
-    answers.insert(number % 3, right);
-    Some(Question {
-        question: format!("\"{}.\" Which failure class is this next step?", step.says),
-        answers,
-    })
+/// Asks for the failure class of an event, if it has one. The event's `index` in the timeline
+/// varies the two wrong answers and the position of the right one.
+fn class_question(event: &Step, index: usize) -> Option<Question> {
+    let class = event.class?;
+    let mut answers: Vec<Answer> = DISTRACTORS
+        .iter()
+        .cycle()
+        .skip(index)
+        .filter(|(other, _)| *other != class)
+        .take(2)
+        .map(|(other, meaning)| Answer::Wrong(other.title().into(), (*meaning).into()))
+        .collect();
+    let role = format!("and its role is {}", event.role_title());
+    // Rotate the right answer through the three positions.
+    answers.insert(index % 3, Answer::Right(class.title().to_owned(), role));
+
+    let question = format!("\"{}.\" Which failure class is this next step?", event.says);
+    Some(Question { question, answers })
+}
+
+/// Builds the closing step, in which the audience predicts the suggested what-if, and its run.
+fn what_if_step(baseline: &IncidentRun) -> Option<(Run, TalkStep)> {
+    let incident = baseline.incident;
+    let index = incident.what_ifs.iter().position(|what_if| what_if.suggested).unwrap_or(0);
+    let description = incident.what_ifs.get(index)?.description();
+    let scenario = incident.scenario_with(&[index]).ok()?;
+    let rerun = Rerun::new(incident, scenario.clone(), incident.seed).finish();
+
+    // A figure is a labelled statistic of the incident's run. Ask about the first one.
+    let first_figure = incident.figures.iter().next();
+    let question = first_figure.map(|(_, figure)| {
+        prediction_question(&description, &figure.label, &figure.is, baseline, &rerun)
+    });
+    let step = TalkStep {
+        run: WHAT_IF_NAME.to_owned(),
+        asks: question,
+        until: Some(Span(incident.end().0)),
+        notes: description,
+        ..caption_step(WHAT_IF_NAME, Span::ZERO, &rerun.what_if_result(&[index]))
+    };
+    let run = single_run(ScenarioRef::Inline(Box::new(scenario)), incident.seed);
+    Some((Run { name: WHAT_IF_NAME.to_owned(), ..run }, step))
+}
+
+/// Asks how much a what-if improves a figure, such as the share of lost requests. Lower is better.
+fn prediction_question(
+    what_if: &str,
+    label: &str,
+    statistic: &Statistic,
+    baseline: &IncidentRun,
+    rerun: &IncidentRun,
+) -> Question {
+    let before = baseline.statistic(statistic);
+    let after = rerun.statistic(statistic);
+    // Each threshold that the rerun beats moves the right answer one place along `IMPROVEMENTS`.
+    let thresholds = [before, before / 10.0];
+    let right_index = thresholds.iter().filter(|threshold| after < **threshold).count();
+
+    let before_text = baseline.statistic_text(statistic);
+    let after_text = rerun.statistic_text(statistic);
+    let answers =
+        IMPROVEMENTS.into_iter().enumerate().map(|(index, text)| match index.cmp(&right_index) {
+            Ordering::Less => Answer::Wrong(text.into(), "it does better than that".into()),
+            Ordering::Equal => {
+                Answer::Right(text.into(), format!("{after_text} instead of {before_text}"))
+            }
+            Ordering::Greater => Answer::Wrong(text.into(), "it does worse than that".into()),
+        });
+    Question {
+        question: format!("{what_if} Predict \"{label}\" (baseline: {before_text})."),
+        answers: answers.collect(),
+    }
 }

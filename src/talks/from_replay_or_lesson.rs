@@ -1,10 +1,14 @@
 //! Generates a talk from a replay, with one step per user command, or from a lesson, with one step
 //! per question.
+//!
+//! Two kinds of input become a `deck` of slides instead: a lesson of the course, and a replay that
+//! was recorded in *manual mode*. In that mode the user drives the run with script lines such as
+//! `crash n1`. Each line is stored as a `RunCommand::Set`, and `RunCommand::sentence` returns it.
 
 use super::deck;
 use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
-use crate::lab::{RunCommand, Scenario, Session};
+use crate::lab::{RunCommand, Session};
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::format::text_placeholders::Filling;
 use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
@@ -21,14 +25,54 @@ const RUN_NAME: &str = "run";
 /// # Errors
 /// Fails if the scenario no longer exists or has changed.
 pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
-    if replay.acts.iter().any(|it| it.1.sentence().is_some()) {
+    let uses_manual_mode = replay.acts.iter().any(|(_, command)| command.sentence().is_some());
+    if uses_manual_mode {
         return Ok(deck::of_script(replay.open()?.to_script(), replay.seed));
     }
+
     let scenario = replay.scenario.scenario()?;
-    let goal = "Review the actions in this run and their effects.";
+    let goal = "Review the actions in this run and their effects.".to_owned();
+    // Once the user has acted, a title such as "…, no faults" may be false, so use a neutral one.
     let title =
         if replay.acts.is_empty() { scenario.title.clone() } else { scenario.neutral_title() };
-    Ok(talk_from_commands(&title, goal, scenario, replay.seed, &replay.acts, replay.clock))
+    Ok(Talk {
+        runs: vec![single_run(ScenarioRef::Inline(Box::new(scenario)), replay.seed)],
+        beats: command_steps(&title, &replay.acts, replay.clock),
+        ..empty_talk(title, goal)
+    })
+}
+
+/// Builds an opening step that shows `title`, and then one step for each command.
+fn command_steps(title: &str, commands: &[(Instant, RunCommand)], end: Instant) -> Vec<TalkStep> {
+    // Start each talk step one microsecond before its recorded command, because a step's commands
+    // take effect one microsecond after the step starts.
+    let start_of = |index: usize| match commands.get(index) {
+        Some((at, _)) => Span(at.0.saturating_sub(1)),
+        None => Span(end.0),
+    };
+    let mut steps = vec![caption_step("begin", start_of(0), title)];
+    for (index, (at, command)) in commands.iter().enumerate() {
+        let name = format!("act-{}", index + 1);
+        let caption = format!("User action at {at}: {}.", describe_command(command));
+        steps.push(TalkStep {
+            does: vec![command.clone()],
+            // Play up to the next step, but at least until this command has taken effect.
+            until: Some(start_of(index + 1).max(Span(at.0))),
+            ..caption_step(&name, start_of(index), &caption)
+        });
+    }
+    steps
+}
+
+fn describe_command(command: &RunCommand) -> String {
+    match command {
+        RunCommand::Inject { fault, .. } => fault.to_string(),
+        RunCommand::Heal(fault) => format!("heal {fault}"),
+        _ if let Some(text) = command.sentence() => text.to_owned(),
+        RunCommand::Set { switch, on } => {
+            format!("turn {switch} {}", if *on { "on" } else { "off" })
+        }
+    }
 }
 
 /// Generates a talk from a lesson, showing the run before and after each question. Tasks between
@@ -37,63 +81,95 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
     if let Some((course_lesson, source)) = lesson.course_lesson().zip(lesson.course_source()) {
         return deck::of_lesson(&course_lesson, source);
     }
+
+    let mut talk = empty_talk(lesson.title.clone(), lesson.goal.clone());
+    talk.sources.clone_from(&lesson.sources);
+
+    // Play the lesson from start to end. A question's step lasts until the next question, so it
+    // stays `pending` until then. `latest_session` is the run before the lesson last moved on,
+    // because moving on may replace the run.
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
-    let (title, goal) = (lesson.title.clone(), lesson.goal.clone());
-    let mut talk = Talk { sources: lesson.sources.clone(), ..empty_talk(title, goal) };
-    let mut open: Option<(TalkStep, Session)> = None;
-    let mut newest = session.clone();
+    let mut pending: Option<PendingQuestion> = None;
+    let mut latest_session = session.clone();
     while !tutor.is_over() {
-        let at = tutor.step_index();
-        if let Step::Predict(question) | Step::Quiz(question) = &lesson.beats[at] {
-            push_question_step(open.take(), &newest, &mut talk);
-            open = Some((question_step(question, &tutor, &session), session.clone()));
+        let index = tutor.step_index();
+        if let Step::Predict(question) | Step::Quiz(question) = &lesson.beats[index] {
+            if let Some(previous) = pending {
+                previous.add_to(&mut talk, &latest_session);
+            }
+            let step = question_step(question, &tutor, &session);
+            pending = Some(PendingQuestion { step, session: session.clone() });
         }
+
         // Advance the lesson without a learner. `Input::Skip` applies the solution if the step is a
         // task, and fast-forwards if the run is playing.
         let _ = tutor.step(&mut session, Input::Skip);
-        newest = session.clone();
-        if tutor.step_index() == at && tutor.step(&mut session, Input::Next).is_err() {
-            break;
+        latest_session = session.clone();
+        // If skipping did not end the lesson step, move on to the next one.
+        if tutor.step_index() == index {
+            let advanced = tutor.step(&mut session, Input::Next);
+            if advanced.is_err() {
+                break;
+            }
         }
     }
-    push_question_step(open, &newest, &mut talk);
+    if let Some(last) = pending {
+        last.add_to(&mut talk, &latest_session);
+    }
     talk
 }
 
-/// Adds a talk step for the most recent lesson question, which `open` holds. Does nothing if `open`
-/// is `None`. The step plays the run up to the point at which the lesson asks its next question.
-fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk: &mut Talk) {
-    let Some((step, asked)) = open else { return };
-    let run = |session: &Session| (session.seed(), session.scenario().title.clone());
-    let is_continuation = run(&asked) == run(newest)
-        && newest.clock() >= asked.clock()
-        && newest.commands().starts_with(asked.commands());
-    let end_session = if is_continuation { newest } else { &asked };
-    let name = format!("run-{}", talk.runs.len() + 1);
-    let commands =
-        end_session.commands().iter().map(|(at, command)| (at.0, command.clone())).collect();
-    let scenario = ScenarioRef::Inline(Box::new(end_session.scenario().clone()));
-    talk.runs.push(Run {
-        name: name.clone(),
-        acts: commands,
-        ..self::single_run(scenario, end_session.seed())
-    });
-    talk.beats.push(TalkStep { run: name, until: Some(Span(end_session.clock().0)), ..step });
+/// The step for a lesson's question. Its end time is unknown until the lesson asks the next one.
+struct PendingQuestion {
+    step: TalkStep,
+    /// The run at the time of the question.
+    session: Session,
+}
+
+impl PendingQuestion {
+    /// Adds the step and its run to the talk. The step plays up to `latest`, unless the lesson has
+    /// moved to another run since the question.
+    fn add_to(self, talk: &mut Talk, latest: &Session) {
+        let end = if is_continuation(latest, &self.session) { latest } else { &self.session };
+        let name = format!("run-{}", talk.runs.len() + 1);
+        let commands = end.commands().iter().map(|(at, command)| (at.0, command.clone())).collect();
+        let scenario = ScenarioRef::Inline(Box::new(end.scenario().clone()));
+        talk.runs.push(Run {
+            name: name.clone(),
+            acts: commands,
+            ..single_run(scenario, end.seed())
+        });
+        talk.beats.push(TalkStep { run: name, until: Some(Span(end.clock().0)), ..self.step });
+    }
+}
+
+/// Returns whether `later` is the same run as `earlier`, at the same or a later time.
+fn is_continuation(later: &Session, earlier: &Session) -> bool {
+    later.seed() == earlier.seed()
+        && later.scenario().title == earlier.scenario().title
+        && later.clock() >= earlier.clock()
+        && later.commands().starts_with(earlier.commands())
 }
 
 /// Builds the talk step that asks a lesson's question, filling the placeholders in its text with
 /// values from the run.
 fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) -> TalkStep {
-    let (marks, scenario, seed) = (tutor.named_events(), session.scenario(), session.seed());
-    let filling = Filling { marks, seen: None, scenario, seed };
+    let filling = Filling {
+        marks: tutor.named_events(),
+        seen: None,
+        scenario: session.scenario(),
+        seed: session.seed(),
+    };
     let fill = |text: &str| filling.fill(text).0;
+
     let answers = question.options.iter().map(|option| match option.misconception() {
-        Some(behind) => Answer::Wrong(fill(option.text()), behind.to_owned()),
+        Some(misconception) => Answer::Wrong(fill(option.text()), misconception.to_owned()),
         None => Answer::Right(fill(option.text()), String::new()),
     });
-    let asks = Question { question: fill(&question.question), answers: answers.collect() };
-    let right = asks.right().map_or("", |right| asks.answers[right].text()).to_owned();
-    TalkStep { asks: Some(asks), ..caption_step(&question.name, Span(session.clock().0), &right) }
+    let poll = Question { question: fill(&question.question), answers: answers.collect() };
+    let right_answer = poll.right().map_or("", |index| poll.answers[index].text());
+    let step = caption_step(&question.name, Span(session.clock().0), right_answer);
+    TalkStep { asks: Some(poll), ..step }
 }
 
 /// Creates a step that only pauses at `at` and shows a caption.
@@ -116,34 +192,6 @@ pub(super) fn caption_step(name: &str, at: Span, caption: &str) -> TalkStep {
     }
 }
 
-fn talk_from_commands(
-    title: &str,
-    goal: &str,
-    scenario: Scenario,
-    seed: u64,
-    commands: &[(Instant, RunCommand)],
-    end: Instant,
-) -> Talk {
-    // Start each talk step one microsecond before its recorded command, because a step's commands
-    // take effect one microsecond after the step starts.
-    let before = |at: Instant| Span(at.0.saturating_sub(1));
-    let begins = commands.first().map_or(Span(end.0), |(at, _)| before(*at));
-    let mut steps = vec![caption_step("begin", begins, title)];
-    for (k, (at, command)) in commands.iter().enumerate() {
-        let until = commands.get(k + 1).map_or(Span(end.0), |(next, _)| before(*next));
-        let text = format!("User action at {at}: {}.", describe_command(command));
-        let does = vec![command.clone()];
-        let next = caption_step(&format!("act-{}", k + 1), before(*at), &text);
-        steps.push(TalkStep { does, until: Some(until.max(Span(at.0))), ..next });
-    }
-    let scenario = ScenarioRef::Inline(Box::new(scenario));
-    Talk {
-        runs: vec![single_run(scenario, seed)],
-        beats: steps,
-        ..empty_talk(title.to_owned(), goal.to_owned())
-    }
-}
-
 /// Creates the only entry of `Talk::runs` for a talk that is generated from a replay or a lesson.
 pub(super) fn single_run(scenario: ScenarioRef, seed: u64) -> Run {
     Run {
@@ -157,27 +205,14 @@ pub(super) fn single_run(scenario: ScenarioRef, seed: u64) -> Run {
 }
 
 pub(super) fn empty_talk(title: String, goal: String) -> Talk {
-    let (words, runs, steps) = (Vec::new(), Vec::new(), Vec::new());
     Talk {
         title,
         goal,
-        words,
-        runs,
-        beats: steps,
+        words: Vec::new(),
+        runs: Vec::new(),
+        beats: Vec::new(),
         homework: None,
         discussion: Vec::new(),
         sources: Vec::new(),
-    }
-}
-
-/// Describes a user command.
-fn describe_command(command: &RunCommand) -> String {
-    match command {
-        RunCommand::Inject { fault, .. } => fault.to_string(),
-        RunCommand::Heal(fault) => format!("heal {fault}"),
-        _ if let Some(text) = command.sentence() => text.to_owned(),
-        RunCommand::Set { switch, on } => {
-            format!("turn {switch} {}", if *on { "on" } else { "off" })
-        }
     }
 }

@@ -1,4 +1,17 @@
 //! Grades homework submitted as a replay token, by replaying the run and checking its verdicts.
+//!
+//! An exercise names a scenario, the verdicts that the run must reach, and a limit on the student's
+//! *actions*. An action is an injected fault or a change to a switch (a feature toggle).
+//!
+//! A *verdict* says whether one property, such as linearizability, held in the run. To *mark* a run
+//! is to grade it, in three stages:
+//!
+//! 1. Check that the run is of the exercise's scenario (`mark_wrong_scenario`).
+//! 2. Check the limits on the student's actions (`broken_rules`).
+//! 3. Compare the verdicts with the exercise's expectations (`explain_expectation`).
+//!
+//! Each unmet requirement becomes a sentence, such as "The exercise allows at most 1 fault, but the
+//! run has 2." A run passes if there is no such sentence.
 
 use super::format::Homework;
 use super::near_miss;
@@ -7,7 +20,7 @@ use crate::faults;
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::scenario::{Expectation, Scenario, builtin};
 use crate::lab::text::fault_descriptions;
-use crate::lab::{Origin, RunCommand, Seek, Session, read_scenario};
+use crate::lab::{Fault, Origin, RunCommand, Seek, Session, read_scenario};
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::errors::gray_failure;
 use crate::oracles::state::observed_health::Cell;
@@ -15,8 +28,9 @@ use crate::oracles::{Severity, State, Verdict};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{EventId, Span};
 
-/// The scenarios of exercises that 0.4.0 set on `steady`. Runs from then must keep their marks.
-const SET_ON_STEADY_BEFORE: [&str; 2] = ["round-robin-clients", "slow-disks"];
+/// The scenarios of the exercises that were set on the scenario `steady` in release 0.4.0. These
+/// exercises also accept a run of `steady`, so that runs from that release keep their grades.
+const FORMERLY_STEADY: [&str; 2] = ["round-robin-clients", "slow-disks"];
 
 /// The result of grading a submitted run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +45,8 @@ pub struct Marked {
     pub broke: Vec<&'static str>,
 }
 
-/// Whether `Held` fails in a run that has not tested the property, as it does since 0.4.0.
+/// Whether a run must have tested a property for the expectation `Held` to be met. This is required
+/// since release 0.4.0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Evidence {
     Required,
@@ -58,10 +73,7 @@ pub(super) fn mark_wrong_scenario(
 ) -> Result<Option<Marked>, ReplayError> {
     let Some(homework) = homework else { return Ok(None) };
     let Some(reason) = scenario_mismatch(replay, &homework.scenario)? else { return Ok(None) };
-    let is_counted = |command: &RunCommand| {
-        matches!(command, RunCommand::Inject { .. }) || describe_switch(command).is_some()
-    };
-    let faults = replay.acts.iter().filter(|(_, command)| is_counted(command)).count();
+    let faults = replay.acts.iter().filter(|(_, command)| is_action(command)).count();
     Ok(Some(Marked { lacks: Some(reason), faults, how: Vec::new(), broke: Vec::new() }))
 }
 
@@ -72,63 +84,83 @@ pub(super) fn mark_run(
     evidence: Evidence,
 ) -> Marked {
     session.seek(Seek::End);
-    let switches = session.commands().iter().filter_map(|(_, command)| describe_switch(command));
-    let by_hand = session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
-    let injected = by_hand.map(|(fault, _)| fault_descriptions::broke(&session, &fault));
-    let how: Vec<String> = injected.chain(switches).collect();
-    let verdicts = session.verdicts();
-    let is_broken = |grade, state| grade != Severity::Deviation && state != State::Held;
-    let broken = verdicts.iter().filter(|verdict| is_broken(verdict.grade, verdict.state));
-    let broke: Vec<&'static str> = broken.map(|verdict| verdict.property).collect();
+    let actions: Vec<String> = injected_faults(&session)
+        .map(|fault| fault_descriptions::broke(&session, &fault))
+        .chain(switch_changes(&session))
+        .collect();
+    // A deviation is an error that the protocol tolerates, so it violates no guarantee.
+    let violated: Vec<&'static str> = session
+        .verdicts()
+        .iter()
+        .filter(|verdict| verdict.grade != Severity::Deviation && verdict.state != State::Held)
+        .map(|verdict| verdict.property)
+        .collect();
+
     let reasons = match homework {
-        Some(homework) => unmet_requirements(&session, homework, how.len(), evidence)
-            .into_iter()
-            .flat_map(Unmet::sentences)
-            .collect(),
-        None if broke.is_empty() => vec!["The run violates no guarantee.".to_owned()],
+        Some(homework) => {
+            let unmet = unmet_requirements(&session, homework, evidence);
+            unmet.into_iter().map(Unmet::into_text).collect()
+        }
+        None if violated.is_empty() => vec!["The run violates no guarantee.".to_owned()],
         None => Vec::new(),
     };
     let lacks = (!reasons.is_empty()).then(|| reasons.join(" "));
-    Marked { lacks, faults: how.len(), how, broke }
+    Marked { lacks, faults: actions.len(), how: actions, broke: violated }
 }
 
 impl Homework {
     /// Returns `None` if a run of the exercise's scenario would pass if it were handed in now.
     /// Otherwise returns what to tell the student.
     pub(crate) fn shortfall(&self, session: &Session) -> Option<String> {
-        let by_hand =
-            session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
-        let switches =
-            session.commands().iter().filter_map(|(_, command)| describe_switch(command));
-        let actions = by_hand.count() + switches.count();
-        let first =
-            unmet_requirements(session, self, actions, Evidence::Required).into_iter().next()?;
-        Some(if session.commands().is_empty() {
-            "Try something. This row will say what is still missing.".to_owned()
-        } else {
-            first.missing.map_or(first.rule, str::to_owned)
-        })
+        let first = unmet_requirements(session, self, Evidence::Required).into_iter().next()?;
+        // The student has done nothing yet, so prompt them to start.
+        if session.commands().is_empty() {
+            return Some("Try something. This row will say what is still missing.".to_owned());
+        }
+        Some(first.missing.map_or(first.rule, str::to_owned))
     }
 }
 
 /// A requirement that a run does not meet.
 struct Unmet {
+    /// A sentence that states the requirement, and how the run falls short of it.
     rule: String,
-    /// What the run still lacks for it, if that is known.
+    /// A hint at the condition that the student has yet to bring about, if that is known.
     missing: Option<&'static str>,
 }
 
 impl Unmet {
-    fn sentences(self) -> impl Iterator<Item = String> {
-        [self.rule].into_iter().chain(self.missing.map(str::to_owned))
+    fn into_text(self) -> String {
+        match self.missing {
+            Some(missing) => format!("{} {missing}", self.rule),
+            None => self.rule,
+        }
     }
+}
+
+fn is_action(command: &RunCommand) -> bool {
+    matches!(command, RunCommand::Inject { .. }) || describe_switch(command).is_some()
+}
+
+/// Lists the faults that the student injected, as opposed to those that the scenario schedules.
+fn injected_faults(session: &Session) -> impl Iterator<Item = Fault> {
+    session
+        .faults()
+        .into_iter()
+        .map(|(fault, _)| fault)
+        .filter(|fault| fault.origin == Origin::Hand)
+}
+
+fn switch_changes(session: &Session) -> impl Iterator<Item = String> {
+    session.commands().iter().filter_map(|(_, command)| describe_switch(command))
 }
 
 /// Describes a command that changes a feature toggle, such as `retry off`. Grading counts each such
 /// change as a fault.
 ///
-/// Returns `None` for any other command. It also returns `None` for the capacity limit toggle,
-/// because the lab turns that on automatically when a student injects overload.
+/// Returns `None` for any other command, including a script line of manual mode (`sentence`), which
+/// is also stored as a `Set`. The capacity limit toggle does not count either, because the lab
+/// turns it on automatically when a student injects overload.
 fn describe_switch(command: &RunCommand) -> Option<String> {
     match command {
         RunCommand::Set { switch, on }
@@ -146,71 +178,105 @@ pub(crate) fn normalize_scenario(scenario: Scenario) -> Scenario {
     Scenario { title: String::new(), cell: None, expect: Vec::new(), until: Span::ZERO, ..scenario }
 }
 
-fn scenario_mismatch(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
-    let found = normalize_scenario(replay.scenario.scenario()?);
-    // Accept the run if its scenario has the required name or the required contents. A matching
-    // name is enough, because the replay may have been recorded with an earlier version of that
-    // scenario.
-    let differs = |name: &str| {
-        let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
-        replay.name() != Some(name) && asked.is_ok_and(|it| normalize_scenario(it) != found)
-    };
-    let is_wrong = differs(name) && (!SET_ON_STEADY_BEFORE.contains(&name) || differs("steady"));
-    Ok(is_wrong.then(|| {
-        let used = replay.name().map_or("another scenario".to_owned(), |it| format!("`{it}`"));
-        format!("The exercise is about the scenario `{name}`, but the run uses {used}.")
-    }))
+/// Explains that the replay is not of the built-in scenario `required`. Returns `None` if it is.
+fn scenario_mismatch(replay: &Replay, required: &str) -> Result<Option<String>, ReplayError> {
+    let contents = normalize_scenario(replay.scenario.scenario()?);
+    // A matching name is enough, because the replay may have been recorded with an earlier version
+    // of that scenario.
+    let is_run_of =
+        |name: &str| replay.name() == Some(name) || !differs_from_builtin(&contents, name);
+    if is_run_of(required) || (FORMERLY_STEADY.contains(&required) && is_run_of("steady")) {
+        return Ok(None);
+    }
+
+    let used = replay.name().map_or("another scenario".to_owned(), |name| format!("`{name}`"));
+    Ok(Some(format!("The exercise is about the scenario `{required}`, but the run uses {used}.")))
 }
 
-/// Lists the requirements that the run does not meet.
-fn unmet_requirements(
-    session: &Session,
-    homework: &Homework,
-    actions: usize,
-    evidence: Evidence,
-) -> Vec<Unmet> {
-    let mut reasons = Vec::new();
-    // Stopped timers and chosen timeouts could do the work of faults without being counted.
-    if session.commands().iter().any(|(_, command)| command.sentence().is_some()) {
-        reasons.push("The exercise counts faults, so it does not allow manual mode.".to_owned());
+fn differs_from_builtin(normalized: &Scenario, name: &str) -> bool {
+    let built_in = read_scenario(name, builtin::find(name).unwrap_or_default());
+    built_in.is_ok_and(|scenario| normalize_scenario(scenario) != *normalized)
+}
+
+/// Lists the requirements that the run does not meet: first the rules, and then the expectations.
+fn unmet_requirements(session: &Session, homework: &Homework, evidence: Evidence) -> Vec<Unmet> {
+    let actions = injected_faults(session).count() + switch_changes(session).count();
+    let mut rules = broken_rules(session, homework, actions);
+    if evidence == Evidence::Required
+        && let Some(why) = missing_evidence(session, homework)
+    {
+        rules.push(format!("The run cannot be judged, because {why}."));
     }
+    let mut unmet: Vec<_> = rules.into_iter().map(|rule| Unmet { rule, missing: None }).collect();
+
+    let verdicts = session.verdicts();
+    for expected in homework.expect.iter().filter(|expected| !expected.is_met(&verdicts)) {
+        let Some(rule) = explain_expectation(expected, session, &verdicts) else { continue };
+        // Add a hint only for a required violation, and only once the student has tried something.
+        let missing = match expected {
+            Expectation::Violated(_) if actions > 0 => {
+                near_miss::of(expected.property(), session, &verdicts)
+            }
+            _ => None,
+        };
+        unmet.push(Unmet { rule, missing });
+    }
+    unmet
+}
+
+/// Describes each limit on the student's actions that the run exceeds.
+fn broken_rules(session: &Session, homework: &Homework, actions: usize) -> Vec<String> {
+    let mut rules = Vec::new();
+    // In manual mode, the student drives the run with script lines (`sentence`). Stopped timers and
+    // chosen timeouts could then do the work of faults without being counted.
+    let uses_manual_mode =
+        session.commands().iter().any(|(_, command)| command.sentence().is_some());
+    if uses_manual_mode {
+        rules.push("The exercise counts faults, so it does not allow manual mode.".to_owned());
+    }
+
     if actions > homework.faults as usize {
         let limit = english::count(homework.faults, "fault");
-        let has_switch =
-            session.commands().iter().any(|(_, command)| describe_switch(command).is_some());
+        let has_switch = switch_changes(session).next().is_some();
         let counting = if has_switch { ", counting switch changes" } else { "" };
-        reasons.push(format!(
+        rules.push(format!(
             "The exercise allows at most {limit}, but the run has {actions}{counting}."
         ));
     }
-    let by_hand = session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
-    let mut classes = by_hand.map(|(fault, _)| faults::class(&fault.spec));
-    if let Some(class) = classes.find(|class| homework.forbids.iter().any(|it| it == class.name)) {
-        let class = class.title();
-        reasons.push(format!("The exercise allows no {class} fault, but the run has one."));
+
+    let forbidden_class = injected_faults(session)
+        .map(|fault| faults::class(&fault.spec))
+        .find(|class| homework.forbids.iter().any(|name| name == class.name));
+    if let Some(class) = forbidden_class {
+        rules.push(format!("The exercise allows no {} fault, but the run has one.", class.title()));
     }
-    let verdicts = session.verdicts();
-    let doubts =
-        homework.expect.iter().filter_map(|it| it.judge(session.panel(), session.clock()).doubt());
-    let doubts = doubts.take(usize::from(evidence == Evidence::Required));
-    reasons.extend(doubts.map(|why| format!("The run cannot be judged, because {why}.")));
-    let mut unmet: Vec<_> = reasons.into_iter().map(|rule| Unmet { rule, missing: None }).collect();
-    for expected in homework.expect.iter().filter(|expected| !expected.is_met(&verdicts)) {
-        let verdict = verdicts.iter().find(|verdict| verdict.property == expected.property());
-        let rule = match (expected, verdict) {
-            (Expectation::Deviation(name), _) if name == gray_failure::KIND.property => {
-                why_not_gray(session, &verdicts)
-                    .map(|why| format!("The exercise requires a gray failure, but {why}."))
-            }
-            (_, Some(verdict)) => Some(describe_unmet(expected, verdict)),
-            (_, None) => Some(format!("The run does not check `{}`.", expected.property())),
-        };
-        let is_wanted = actions > 0 && matches!(expected, Expectation::Violated(_));
-        let missing =
-            is_wanted.then(|| near_miss::of(expected.property(), session, &verdicts)).flatten();
-        unmet.extend(rule.map(|rule| Unmet { rule, missing }));
+    rules
+}
+
+/// Says why the run has not tested one of the expectations, such as "no request was made".
+fn missing_evidence(session: &Session, homework: &Homework) -> Option<String> {
+    let oracles = session.panel();
+    homework
+        .expect
+        .iter()
+        .find_map(|expected| expected.judge(oracles, session.clock()).missing_evidence())
+}
+
+/// Explains an expectation that the verdicts do not meet. Returns `None` if it asks for a gray
+/// failure, and the run has one that the oracle does not detect.
+fn explain_expectation(
+    expected: &Expectation,
+    session: &Session,
+    verdicts: &[Verdict],
+) -> Option<String> {
+    if matches!(expected, Expectation::Deviation(name) if name == gray_failure::KIND.property) {
+        let why = why_not_gray(session, verdicts)?;
+        return Some(format!("The exercise requires a gray failure, but {why}."));
     }
-    unmet
+    Some(match verdicts.iter().find(|verdict| verdict.property == expected.property()) {
+        Some(verdict) => describe_unmet(expected, verdict),
+        None => format!("The run does not check `{}`.", expected.property()),
+    })
 }
 
 /// Returns the reason why a submitted run does not show a gray failure, or `None` if it does.
@@ -218,40 +284,64 @@ fn unmet_requirements(
 /// Any failure counts as gray if the health checks keep passing, even a stale read. This is broader
 /// than the gray-failure oracle, which detects only requests that time out or are often slow.
 fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
-    let (truth, now) = (session.panel().truth(), session.clock());
-    let health = truth.observed_health();
-    let failures = verdicts.iter().filter(|it| it.grade == Severity::Failure);
-    let failures: Vec<&Verdict> = failures.filter(|it| it.state != State::Held).collect();
-    let mut standings = truth.members().flat_map(|(node, _)| health.of(node));
-    let is_detected = standings.any(|(_, active)| {
-        let was = |cell| active.time_in(cell, now) > Span::ZERO;
-        active.ill || was(Cell::Alarm) || was(Cell::Detected)
-    });
-    let Some(detection_time) = health.monitors().iter().map(|eye| eye.within).max() else {
+    let truth = session.panel().truth();
+    let monitors = truth.observed_health().monitors();
+    let Some(detection_time) = monitors.iter().map(|monitor| monitor.within).max() else {
         return Some("the run has no health check");
     };
+    if was_any_node_reported(session) {
+        return Some("a health check reports a node as unhealthy");
+    }
+    // `changed` is the event of a node's last change of process state, or the default if it had
+    // none.
+    let has_crash_or_pause =
+        truth.members().any(|(_, member)| member.changed != EventId::default());
+    if has_crash_or_pause {
+        return Some("a node crashes or pauses, so it cannot respond to health checks");
+    }
+
+    let failures: Vec<&Verdict> = verdicts
+        .iter()
+        .filter(|verdict| verdict.grade == Severity::Failure && verdict.state != State::Held)
+        .collect();
+    if failures.is_empty() {
+        return Some("no client is affected before the run ends");
+    }
     // A failure counts as missed by the health checks once `detection_time` has passed. A value
     // failure (wrong data) counts as missed immediately, because no health check can detect it.
-    let is_missed = |failure: &&Verdict| {
+    let is_any_missed = failures.iter().any(|failure| {
         display_names::for_property(failure.property).class == Some(FailureClass::Value)
-            || failure.at.is_some_and(|at| now.since(at) >= detection_time)
-    };
-    if is_detected {
-        Some("a health check reports a node as unhealthy")
-    } else if truth.members().any(|(_, member)| member.changed != EventId::default()) {
-        Some("a node crashes or pauses, so it cannot respond to health checks")
-    } else if failures.is_empty() {
-        Some("no client is affected before the run ends")
-    } else if !failures.iter().any(is_missed) {
-        Some("the run ends before a health check could have noticed the failure; let it run longer")
-    } else {
-        None
+            || failure.at.is_some_and(|at| session.clock().since(at) >= detection_time)
+    });
+    if !is_any_missed {
+        return Some(
+            "the run ends before a health check could have noticed the failure; let it run longer",
+        );
     }
+    None
 }
 
+/// Returns whether a health check has reported any node as unhealthy, now or earlier.
+fn was_any_node_reported(session: &Session) -> bool {
+    let truth = session.panel().truth();
+    let health = truth.observed_health();
+    let now = session.clock();
+    // `ill` is the current report. `Alarm` and `Detected` are the two states in which the health
+    // check reports the node, while users see it as healthy and as unhealthy respectively.
+    truth.members().flat_map(|(node, _)| health.of(node)).any(|(_, observed)| {
+        observed.ill
+            || observed.time_in(Cell::Alarm, now) > Span::ZERO
+            || observed.time_in(Cell::Detected, now) > Span::ZERO
+    })
+}
+
+/// Says what an expectation requires, and what the run did instead. The wording depends on the
+/// property's severity: `Deviation` is a tolerated error, `Stall` is a lack of progress, and any
+/// other is a guarantee.
 fn describe_unmet(expected: &Expectation, verdict: &Verdict) -> String {
     let names = display_names::for_property(verdict.property);
-    let (guarantee, violation) = (names.guarantee, names.violation);
+    let guarantee = names.guarantee;
+    let violation = names.violation;
     let at = verdict.at.map(|at| format!(" at {at}")).unwrap_or_default();
     let (required, found) = match expected {
         Expectation::Held(_) if verdict.grade == Severity::Deviation => {
@@ -260,11 +350,12 @@ fn describe_unmet(expected: &Expectation, verdict: &Verdict) -> String {
         Expectation::Held(_) => {
             (format!("{guarantee} to hold"), format!("the run violates it{at} ({violation})"))
         }
-        Expectation::Deviation(_) if verdict.grade == Severity::Stall => (
-            format!("{guarantee} to stall and then resume"),
-            if verdict.state == State::Held { "it never stalls" } else { "it does not resume" }
-                .to_owned(),
-        ),
+        // For a liveness property, an expected deviation means a stall that later ends.
+        Expectation::Deviation(_) if verdict.grade == Severity::Stall => {
+            let found =
+                if verdict.state == State::Held { "it never stalls" } else { "it does not resume" };
+            (format!("{guarantee} to stall and then resume"), found.to_owned())
+        }
         Expectation::Stalled(_) => (format!("{guarantee} to stall"), "it never does".to_owned()),
         _ if verdict.grade == Severity::Deviation => {
             (format!("the error \"{violation}\""), "it never occurs in the run".to_owned())

@@ -62,17 +62,20 @@ pub fn find(name: &str) -> Option<Result<Talk, Report>> {
     Some(read_talk(name, text))
 }
 
-/// Lists the built-in talks, and the lessons and textbook moments that can be presented as talks.
+/// Lists the built-in talks, and the lessons and textbook moments (scripted scenarios) that can be
+/// presented as talks.
 pub(crate) fn presentable() -> impl Iterator<Item = &'static str> + Clone {
-    TALKS.iter().chain(LESSONS).chain(MOMENTS).map(|it| it.0)
+    TALKS.iter().chain(LESSONS).chain(MOMENTS).map(|(name, _)| *name)
 }
 
 /// Makes the talk for a name that `presentable` lists.
 pub(crate) fn present(name: &str) -> Option<Result<Talk, Report>> {
-    let lesson = || Some(lessons::find(name)?.map(|it| from_replay_or_lesson::of_lesson(&it)));
-    let moment = || {
-        let (_, text) = MOMENTS.iter().find(|it| it.0 == name)?;
-        Some(read_scenario(name, text).map(|it| deck::of_script(it, SEED)))
-    };
-    find(name).or_else(lesson).or_else(moment)
+    if let Some(talk) = find(name) {
+        return Some(talk);
+    }
+    if let Some(lesson) = lessons::find(name) {
+        return Some(lesson.map(|lesson| from_replay_or_lesson::of_lesson(&lesson)));
+    }
+    let (_, text) = MOMENTS.iter().find(|(known, _)| *known == name)?;
+    Some(read_scenario(name, text).map(|scenario| deck::of_script(scenario, SEED)))
 }

@@ -1,4 +1,14 @@
 //! Positions in a talk, and how to bring a run to any of them deterministically.
+//!
+//! A position at which the talk pauses is a *stop*. A talk of two steps, of which the second asks a
+//! question, has these stops:
+//!
+//! | Stop | The audience sees |
+//! |---|---|
+//! | `OPENS` | The title slide |
+//! | `stands(0)` | The end of the first step |
+//! | `begins(1)` | The question of the second step |
+//! | `stands(1)` | The end of the second step, with the answer |
 
 use super::format::{Talk, TalkStep};
 #[doc(hidden)]
@@ -53,16 +63,17 @@ impl Talk {
     /// Returns every position at which the talk pauses, in order: the title slide, each question
     /// and the end of each step.
     pub fn stops(&self) -> impl DoubleEndedIterator<Item = TalkPosition> {
-        let steps = self.beats.iter().enumerate().flat_map(|(k, step)| {
-            let question = step.asks.as_ref().map(|_| TalkPosition::begins(k));
-            question.into_iter().chain([TalkPosition::stands(k)])
+        let title = (!self.beats.is_empty()).then_some(TalkPosition::OPENS);
+        let steps = self.beats.iter().enumerate().flat_map(|(index, step)| {
+            let question = step.asks.is_some().then_some(TalkPosition::begins(index));
+            [question, Some(TalkPosition::stands(index))]
         });
-        (!self.beats.is_empty()).then_some(TalkPosition::OPENS).into_iter().chain(steps)
+        std::iter::once(title).chain(steps).flatten()
     }
 
     /// Returns the first position of the step with this number, counting from 1.
     pub(crate) fn numbered(&self, number: usize) -> Result<TalkPosition, String> {
-        let found = self.stops().find(|it| it.phase != Phase::Opens && it.beat + 1 == number);
+        let found = self.stops().find(|stop| stop.phase != Phase::Opens && stop.beat + 1 == number);
         found.ok_or_else(|| {
             format!("the talk has no step {number}; expected 1 to {}", self.beats.len())
         })
@@ -75,7 +86,7 @@ impl Talk {
 
     /// Returns the previous position at which the talk pauses.
     pub fn before(&self, stop: TalkPosition) -> Option<TalkPosition> {
-        self.stops().rfind(|before| *before < stop)
+        self.stops().rfind(|previous| *previous < stop)
     }
 
     /// Returns the virtual time of the run at a position in the talk.
@@ -88,33 +99,41 @@ impl Talk {
     /// `stop`. If a step has several commands, they are one microsecond apart, because two user
     /// commands cannot have the same time.
     pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
-        let run = &self.beats[stop.beat].run;
-        let until = self.at(stop).0;
-        let recorded = self.run(run).into_iter().flat_map(|run| &run.acts);
-        let recorded = recorded.filter(|(at, _)| *at <= until).cloned();
-        let begun = stop.beat + usize::from(stop.phase == Phase::Stands);
-        let of_run = self.beats[..begun].iter().filter(|step| step.run == *run);
-        let commands = of_run.flat_map(|step| {
-            let instants = (step.at.0 + 1..).zip(&step.does);
-            instants.map(|(at, command)| (at, command.clone()))
-        });
-        recorded.chain(commands).collect()
+        let run_name = &self.beats[stop.beat].run;
+        let now_us = self.at(stop).0;
+        let mut commands = Vec::new();
+        if let Some(run) = self.run(run_name) {
+            commands.extend(run.acts.iter().filter(|(at_us, _)| *at_us <= now_us).cloned());
+        }
+
+        // Add the commands of the earlier steps of this run, and of this step if it has ended.
+        let played_steps = if stop.phase == Phase::Stands { stop.beat + 1 } else { stop.beat };
+        for step in self.beats[..played_steps].iter().filter(|step| step.run == *run_name) {
+            let times_us = step.at.0 + 1..;
+            commands.extend(times_us.zip(step.does.iter().cloned()));
+        }
+        commands
     }
 
     /// Simulates the displayed run up to a position in the talk. To continue instead of starting
-    /// from time zero, pass the same run at an earlier position as `before`.
-    pub fn reach(&self, stop: TalkPosition, before: Option<Session>) -> Session {
+    /// from time zero, pass the same run at an earlier position as `earlier`. A talk of slides
+    /// simulates its own runs, and ignores `earlier`.
+    pub fn reach(&self, stop: TalkPosition, earlier: Option<Session>) -> Session {
         if let Some(mut deck) = self.deck() {
             return deck.show(stop).session;
         }
-        let mut session = before.unwrap_or_else(|| {
+        let mut session = earlier.unwrap_or_else(|| {
             let run = self.run(&self.beats[stop.beat].run).expect("reading a talk finds its runs");
             Session::new(run.scenario().clone(), run.seed).in_lesson()
         });
-        let start = Start { at_us: self.at(stop).0, ..Start::default() };
-        // Skip the commands that the session has already applied.
-        let (done, lived) = (self.done(stop), session.commands().len());
-        checkpoint::go_on(&mut session, done.get(lived..).unwrap_or_default(), start);
+
+        let commands = self.done(stop);
+        // Apply the commands that the session does not have yet, and run on to the time of the
+        // stop.
+        let already_applied = session.commands().len();
+        let remaining = commands.get(already_applied..).unwrap_or_default();
+        let destination = Start { at_us: self.at(stop).0, ..Start::default() };
+        checkpoint::go_on(&mut session, remaining, destination);
         session
     }
 }

@@ -1,45 +1,15 @@
-//! What a run still lacks for the violation that an exercise asks for.
+//! Hints for a student whose Raft run does not yet have the violation that the homework asks for.
 //!
-//! Each sentence states the first condition of that violation which the run does not meet.
+//! A stale read or a lost write needs several conditions. The hint names the first that is not met.
 
 use crate::lab::Session;
 use crate::oracles::errors::stale_leader;
 use crate::oracles::failures::{durable, linearizable};
 use crate::oracles::{State, Verdict};
-
 use crate::sim::{EventId, ProcessState};
 
+/// The switch that makes a leader check with a quorum before it serves a read.
 const READ_INDEX: &str = "read_index";
-
-fn for_stale_read(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
-    let checks_reads = session.scene().switches.iter().find(|it| it.0 == READ_INDEX)?.1;
-    let stale = verdicts.iter().find(|it| it.property == stale_leader::KIND.property)?;
-    let members = session.panel().truth().members();
-    let leaders = members.filter(|it| it.1.role.leads() && it.1.life != ProcessState::Down).count();
-    Some(if stale.state == State::Held {
-        "No node has gone on leading after it was replaced."
-    } else if leaders < 2 {
-        "There was a stale leader, but it served no stale read, and now there is none."
-    } else if checks_reads {
-        "There is a stale leader, but it checks with a quorum before it answers a read."
-    } else {
-        "No client has read an overwritten value from the stale leader yet."
-    })
-}
-
-fn for_lost_write(session: &Session) -> &'static str {
-    let truth = session.panel().truth();
-    let has_leader = truth.members().any(|it| it.1.role.leads() && it.1.life != ProcessState::Down);
-    if truth.logs().acknowledged() == 0 {
-        "No write has been acknowledged yet."
-    } else if truth.members().all(|it| it.1.changed == EventId::default()) {
-        "No node has crashed, so none has had to rely on its disk."
-    } else if !has_leader {
-        "A loss would show only in the log of a new leader, and there is none yet."
-    } else {
-        "The leader has every acknowledged write, so some node still had a copy of each."
-    }
-}
 
 /// Says what is missing for a violation of `property`, if that is known.
 pub(super) fn of(property: &str, session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
@@ -53,4 +23,47 @@ pub(super) fn of(property: &str, session: &Session, verdicts: &[Verdict]) -> Opt
     } else {
         None
     }
+}
+
+/// A stale read needs a replaced leader that still acts as leader, and that serves a read without
+/// checking with a quorum. Returns `None` if the run lacks that switch or the stale-leader check.
+fn for_stale_read(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
+    let switches = session.scene().switches;
+    let (_, has_read_index) = *switches.iter().find(|(name, _)| *name == READ_INDEX)?;
+    let verdict =
+        verdicts.iter().find(|verdict| verdict.property == stale_leader::KIND.property)?;
+    let had_stale_leader = verdict.state != State::Held;
+    Some(if !had_stale_leader {
+        "No node has gone on leading after it was replaced."
+    } else if count_leaders(session) < 2 {
+        // A stale leader and its successor would make two.
+        "There was a stale leader, but it served no stale read, and now there is none."
+    } else if has_read_index {
+        "There is a stale leader, but it checks with a quorum before it answers a read."
+    } else {
+        "No client has read an overwritten value from the stale leader yet."
+    })
+}
+
+/// A lost write needs an acknowledged write, a crash, and a leader that lacks the write.
+fn for_lost_write(session: &Session) -> &'static str {
+    let cluster = session.panel().truth();
+    // `changed` is the event of a node's last change of process state, or the default if it had
+    // none.
+    let has_always_been_up = cluster.members().all(|(_, node)| node.changed == EventId::default());
+    if cluster.logs().acknowledged() == 0 {
+        "No write has been acknowledged yet."
+    } else if has_always_been_up {
+        "No node has crashed, so none has had to rely on its disk."
+    } else if count_leaders(session) == 0 {
+        "A loss would show only in the log of a new leader, and there is none yet."
+    } else {
+        "The leader has every acknowledged write, so some node still had a copy of each."
+    }
+}
+
+/// Counts the nodes that consider themselves leader and are not down.
+fn count_leaders(session: &Session) -> usize {
+    let members = session.panel().truth().members();
+    members.filter(|(_, node)| node.role.leads() && node.life != ProcessState::Down).count()
 }

@@ -45,12 +45,15 @@ impl SavedTalk {
     /// been edited since the state was saved.
     pub fn stop(&self, talk: &Talk) -> Option<TalkPosition> {
         let step = talk.beats.iter().position(|step| step.name == self.beat)?;
-        let phase = match (self.opens, self.stands) {
-            (true, _) => Phase::Opens,
-            (false, true) => Phase::Stands,
-            (false, false) => Phase::Begins,
+        let phase = if self.opens {
+            Phase::Opens
+        } else if self.stands {
+            Phase::Stands
+        } else {
+            Phase::Begins
         };
         let stop = TalkPosition { beat: step, phase };
+        // If the talk no longer pauses there, because a question was removed, take the next pause.
         talk.stops().find(|known| *known >= stop)
     }
 }

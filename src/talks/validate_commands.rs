@@ -15,30 +15,45 @@ use crate::sim::{FaultId, Span};
 pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
     let step = &talk.beats[index];
     let Some(run) = talk.run(&step.run) else { return Ok(()) };
-    let (scenario, begins) = (run.scenario(), TalkPosition::begins(index));
-    let mut earlier: Vec<RunCommand> = talk.done(begins).into_iter().map(|(_, act)| act).collect();
-    for (k, command) in step.does.iter().enumerate() {
+    let scenario = run.scenario();
+    let start = TalkPosition::begins(index);
+    let mut earlier: Vec<RunCommand> =
+        talk.done(start).into_iter().map(|(_, command)| command).collect();
+
+    for (position, command) in step.does.iter().enumerate() {
         let checked = match command {
             RunCommand::Inject { fault, .. } => {
-                let (id, fault) = (String::new(), fault.clone());
-                check_fault_spec(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
+                // Wrap the fault as if the scenario had scheduled it, to reuse that validation.
+                let planned = PlannedFault {
+                    id: String::new(),
+                    at: step.at,
+                    until: None,
+                    fault: fault.clone(),
+                };
+                check_fault_spec(&planned, scenario)
             }
             RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
-            // Check that the feature toggle exists. Look in a newly started run first, which is
-            // cheap. Some toggles exist only during a fault, so if it is not found there, simulate
-            // up to this command and look again.
+            // Look for the feature toggle in a newly started run first, which is cheap. Some
+            // toggles exist only during a fault, so if it is not found there, simulate up to this
+            // command and look again.
             RunCommand::Set { switch, .. } => {
-                check_switch(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
-                    let mut session = talk.reach(begins, None);
-                    step.does[..k].iter().for_each(|command| _ = session.apply(command.clone()));
-                    check_switch(switch, &session)
-                })
+                check_switch(switch, &Session::new(scenario.clone(), run.seed))
+                    .or_else(|_| check_switch(switch, &run_to_command(talk, index, position)))
             }
         };
-        checked.map_err(|problem| problem.under(&[Field("does"), Item(k)]))?;
+        checked.map_err(|problem| problem.under(&[Field("does"), Item(position)]))?;
         earlier.push(command.clone());
     }
     Ok(())
+}
+
+/// Simulates a step's run until just before the step's command at `position`.
+fn run_to_command(talk: &Talk, step_index: usize, position: usize) -> Session {
+    let mut session = talk.reach(TalkPosition::begins(step_index), None);
+    for command in &talk.beats[step_index].does[..position] {
+        _ = session.apply(command.clone());
+    }
+    session
 }
 
 /// Checks that the fault `id` can be healed at time `at`: it must have begun, and must not be
@@ -46,7 +61,8 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
 /// the talk injects.
 fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> Checked {
     let injected = earlier.iter().filter(|command| matches!(command, RunCommand::Inject { .. }));
-    let (count, number) = (scenario.faults.len() + injected.count(), id.0 as usize);
+    let count = scenario.faults.len() + injected.count();
+    let number = id.0 as usize;
     let path = [Item(0)];
     let expected = match count {
         0 => "an earlier `Inject`, since this run has no faults yet".to_owned(),
@@ -54,11 +70,16 @@ fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario
         _ => format!("the number of a fault, from 1 to {count}"),
     };
     require((1..=count).contains(&number), &path, format!("there is no fault {number}"), expected)?;
+
+    // `planned` is `None` for a fault that the talk injected, which has always begun.
     let planned = scenario.faults.get(number - 1);
-    if let Some(planned) = planned.filter(|planned| planned.at > at) {
+    if let Some(planned) = planned
+        && planned.at > at
+    {
         let message = format!("fault {number} has not begun at {at}");
         return Err(Problem::at(&path, message, format!("a step at {} or later", planned.at)));
     }
+
     let has_ended = planned.and_then(|planned| planned.until).is_some_and(|until| until <= at);
     let is_healed = has_ended || earlier.contains(&RunCommand::Heal(id));
     require(!is_healed, &path, format!("fault {number} is already healed"), "an active fault")
@@ -66,9 +87,11 @@ fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario
 
 /// Checks that the feature toggle `switch` exists in the session's current state.
 fn check_switch(switch: &str, session: &Session) -> Checked {
-    let limit = session.scenario().has_unlimited_capacity().then_some(CAPACITY_LIMIT);
-    let switches = session.scene().switches.into_iter().map(|(name, _)| name);
-    let known: Vec<&str> = switches.chain(limit).collect();
+    let mut known: Vec<&str> = session.scene().switches.into_iter().map(|(name, _)| name).collect();
+    // If the scenario sets no capacity limit, the talk may turn one on with this switch.
+    if session.scenario().has_unlimited_capacity() {
+        known.push(CAPACITY_LIMIT);
+    }
     if known.contains(&switch) {
         return Ok(());
     }

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use itertools::Itertools;
+
 use super::predicate::{Calls, Predicate, Who};
 use crate::english;
 use crate::lab::text::fault_descriptions::names;
@@ -29,7 +31,10 @@ impl fmt::Display for Predicate {
             Predicate::Stage { fault, is } => write!(f, "F{fault} is {}", is.stage().word()),
             Predicate::Fault { is, stage, on } => {
                 write!(f, "there is the fault `{is}` on {on}")?;
-                stage.map_or(Ok(()), |stage| write!(f, ", {}", stage.stage().word()))
+                if let Some(status) = stage {
+                    write!(f, ", {}", status.stage().word())?;
+                }
+                Ok(())
             }
             Predicate::Life { who, is } => write!(f, "{who} is {}", is.life().word()),
             Predicate::Leads(who) => write!(f, "{who} is the leader"),
@@ -39,27 +44,27 @@ impl fmt::Display for Predicate {
             Predicate::Contained { by, at } => write!(f, "`{by}` contained an error at {at}"),
             Predicate::Decided(slots) => write!(f, "log entry {slots} is committed"),
             Predicate::Answered { what, times, slower } => {
-                let what = match what {
+                let noun = match what {
                     Calls::Any => "request",
                     Calls::Read => "read",
                     Calls::Write => "write",
                 };
-                write!(f, "{} completed", english::count(*times, what))?;
-                slower.map_or(Ok(()), |span| write!(f, " after more than {span}"))
+                write!(f, "{} completed", english::count(*times, noun))?;
+                if let Some(latency) = slower {
+                    write!(f, " after more than {latency}")?;
+                }
+                Ok(())
             }
             Predicate::Slowest => f.write_str("a request completed"),
             Predicate::Heard { from, by } => write!(f, "{by} received a message from {from}"),
             Predicate::GaveUp => f.write_str("a request failed"),
             Predicate::Judged { node, healthy } => {
-                write!(
-                    f,
-                    "a monitor reports {node} as {}",
-                    if *healthy { "healthy" } else { "unhealthy" }
-                )
+                let health = if *healthy { "healthy" } else { "unhealthy" };
+                write!(f, "a monitor reports {node} as {health}")
             }
             Predicate::Passed(span) => write!(f, "{span} passed"),
-            Predicate::All(parts) => write_joined(f, parts, " and "),
-            Predicate::Any(parts) => write_joined(f, parts, " or "),
+            Predicate::All(parts) => f.write_str(&parts.iter().join(" and ")),
+            Predicate::Any(parts) => f.write_str(&parts.iter().join(" or ")),
             Predicate::Not(part) => write!(f, "not: {part}"),
             Predicate::Event(name) => write!(f, "the event `{name}`"),
             Predicate::After(name, part) => write!(f, "after `{name}`, {part}"),
@@ -67,9 +72,4 @@ impl fmt::Display for Predicate {
             Predicate::Parts => f.write_str("the runs diverge"),
         }
     }
-}
-
-fn write_joined(f: &mut fmt::Formatter<'_>, parts: &[Predicate], word: &str) -> fmt::Result {
-    let parts: Vec<String> = parts.iter().map(ToString::to_string).collect();
-    f.write_str(&parts.join(word))
 }

@@ -1,15 +1,24 @@
-//! Evaluates predicates against a run, finding the record that made each one true.
+//! Evaluates predicates against a run, finding the trace record that made each one true.
+//!
+//! For example, `Leads(Node("n2"))` matches the record in which `n2` became the leader. A lesson
+//! step can save such a [`Match`] under a name, for later predicates and text to refer to. A
+//! *finding* is a violation that an oracle (correctness checker) has reported.
+//!
+//! [`Predicate::holds`] is the entry point. It takes a [`PredicateContext`], which says which run
+//! to search and from which record on. In a trace record, `what` is the event and `who` is the node
+//! or client at which it occurred. For the present state of the nodes, `Session::scene` gives each
+//! node's process state (`life`) and its protocol role and epoch (`glance`).
 
 mod describe;
 pub mod predicate;
 
 use std::collections::BTreeMap;
 
-use predicate::{Calls, Predicate, Who};
+use predicate::{Calls, Predicate, StageName, Who};
 
 use crate::faults::Target;
-use crate::lab::text::findings;
 use crate::lab::text::trace_record::{self, Tense};
+use crate::lab::text::{fault_descriptions, findings};
 use crate::lab::{Fault, FaultStatus, MilestoneEvent, Session};
 use crate::oracles::{Finding, Severity, Signal, Subject, display_names};
 use crate::sim::{
@@ -35,6 +44,19 @@ pub struct Match {
     pub took: Option<Span>,
     /// Number of events that satisfy the predicate.
     pub count: u32,
+}
+
+impl Match {
+    /// Creates a match on a single event that has no node, term or duration.
+    pub(super) const fn new(record: EventId, at: Instant, text: String) -> Match {
+        Match { record, at, who: None, term: None, text, took: None, count: 1 }
+    }
+
+    /// Returns whether the match is an event of the run. One with a duration but no node comes from
+    /// a predicate such as `Passed`, and only says that time has passed.
+    pub(super) const fn is_real_event(&self) -> bool {
+        self.who.is_some() || self.took.is_none()
+    }
 }
 
 /// The events that lesson steps have named, keyed by name, so that later predicates and
@@ -63,22 +85,29 @@ pub struct PredicateContext<'a> {
     session: &'a Session,
     named_events: Option<&'a NamedEvents>,
     side_runs: Option<&'a BTreeMap<String, SideRun>>,
-    since: EventId,
-    since_at: Instant,
+    /// The first trace record that counts.
+    first_record: EventId,
+    /// The time from which events count.
+    start_time: Instant,
 }
 
 impl<'a> PredicateContext<'a> {
     /// Creates a context that evaluates predicates over the whole run, with no named events to
     /// refer to.
     pub fn new(session: &'a Session) -> PredicateContext<'a> {
-        let (since, since_at) = (EventId(0), Instant::ZERO);
-        PredicateContext { session, named_events: None, side_runs: None, since, since_at }
+        PredicateContext {
+            session,
+            named_events: None,
+            side_runs: None,
+            first_record: EventId(0),
+            start_time: Instant::ZERO,
+        }
     }
 
-    /// Lets predicates refer to the events in `marks` by name.
+    /// Lets predicates refer to the events in `events` by name.
     #[must_use]
-    pub fn with(mut self, marks: &'a NamedEvents) -> PredicateContext<'a> {
-        self.named_events = Some(marks);
+    pub fn with(mut self, events: &'a NamedEvents) -> PredicateContext<'a> {
+        self.named_events = Some(events);
         self
     }
 
@@ -92,7 +121,8 @@ impl<'a> PredicateContext<'a> {
     /// Restricts evaluation to the events from `record` onward.
     #[must_use]
     pub fn since(mut self, record: EventId, at: Instant) -> PredicateContext<'a> {
-        (self.since, self.since_at) = (record, at);
+        self.first_record = record;
+        self.start_time = at;
         self
     }
 
@@ -103,40 +133,56 @@ impl<'a> PredicateContext<'a> {
     /// Returns a context for evaluating predicates in the run called `name`.
     fn in_side_run(&self, name: &str) -> Option<PredicateContext<'a>> {
         let side_run = self.side_runs?.get(name)?;
-        let look = PredicateContext::new(&side_run.session)
-            .with(&side_run.marks)
-            .since(side_run.since.0, side_run.since.1);
-        Some(PredicateContext { side_runs: self.side_runs, ..look })
+        let (first_record, start_time) = side_run.since;
+        Some(PredicateContext {
+            session: &side_run.session,
+            named_events: Some(&side_run.marks),
+            side_runs: self.side_runs,
+            first_record,
+            start_time,
+        })
     }
 
+    /// Returns a context in which only the records after the event called `name` count.
+    fn after_event(&self, name: &str) -> Option<PredicateContext<'a>> {
+        let event = self.named_event(name)?;
+        Some(self.since(EventId(event.record.0 + 1), event.at))
+    }
+
+    /// Iterates over the trace records that count and are still in memory, oldest first.
     fn records(&self) -> impl Iterator<Item = &'a Record> {
-        let begin = self.since.0.max(self.session.memory_begins().0);
+        let begin = self.first_record.0.max(self.session.memory_begins().0);
         let session = self.session;
         (begin..session.next_record().0).filter_map(move |id| session.record(EventId(id)))
     }
 
-    fn first_match(&self, fits: impl Fn(&Record) -> bool) -> Option<Match> {
-        self.records().find(|record| fits(record)).map(|record| self.match_from_record(record))
+    fn first_match(&self, is_wanted: impl Fn(&Record) -> bool) -> Option<Match> {
+        self.records().find(|record| is_wanted(record)).map(|record| self.match_from_record(record))
     }
 
-    pub(super) fn matches_node(&self, who: &Who, found: Option<Address>) -> bool {
-        match who {
+    /// Returns whether `selector` selects the node at `address`.
+    pub(super) fn matches_node(&self, selector: &Who, address: Option<Address>) -> bool {
+        // An event that belongs to no node matches only the selector that accepts anything.
+        let Some(address) = address else { return *selector == Who::Anybody };
+        match selector {
             Who::Anybody => true,
-            Who::Node(node) => found == Some(*node),
-            Who::Nodes(nodes) => found.is_some_and(|found| nodes.contains(&found)),
+            Who::Node(node) => address == *node,
+            Who::Nodes(nodes) => nodes.contains(&address),
             Who::Same(name) => {
-                found.is_some() && self.named_event(name).is_some_and(|mark| mark.who == found)
+                self.named_event(name).is_some_and(|event| event.who == Some(address))
             }
-            Who::Leader => found.is_some_and(|node| self.is_leader(node)),
-            Who::Follower => found.is_some_and(|node| node.is_node() && !self.is_leader(node)),
+            Who::Leader => self.is_leader(address),
+            Who::Follower => address.is_node() && !self.is_leader(address),
         }
     }
 
-    fn is_leader(&self, node: Address) -> bool {
+    /// Returns whether a node is the leader. If several claim to be, the highest epoch wins.
+    fn is_leader(&self, address: Address) -> bool {
         let nodes = self.session.scene().nodes;
-        let running =
-            nodes.iter().filter(|n| n.life != ProcessState::Down && n.glance.role == Role::Leader);
-        running.max_by_key(|n| n.glance.epoch).is_some_and(|leader| leader.address == node)
+        let leaders = nodes
+            .iter()
+            .filter(|node| node.life != ProcessState::Down && node.glance.role == Role::Leader);
+        leaders.max_by_key(|node| node.glance.epoch).is_some_and(|leader| leader.address == address)
     }
 
     fn match_from_record(&self, record: &Record) -> Match {
@@ -149,275 +195,316 @@ impl<'a> PredicateContext<'a> {
             ) => Some(entry.epoch),
             _ => None,
         };
-        let text = trace_record::sentence(
-            record,
-            &self.session.scenario().protocol.entry().words,
-            Tense::Past,
-        );
-        let (record, at, who) = (record.id, record.at, record.who);
-        Match { record, at, who, term, text, took: None, count: 1 }
+        let vocabulary = &self.session.scenario().protocol.entry().words;
+        let text = trace_record::sentence(record, vocabulary, Tense::Past);
+        Match { who: record.who, term, ..Match::new(record.id, record.at, text) }
     }
 
+    /// Returns a match on the present moment, for a predicate that has no event of its own.
     fn match_now(&self) -> Match {
-        let record = EventId(self.session.next_record().0.saturating_sub(1));
-        let at = self.session.clock();
-        let text = format!("so far: {at}");
-        Match { record, at, who: None, term: None, text, took: None, count: 1 }
+        let newest_record = EventId(self.session.next_record().0.saturating_sub(1));
+        let now = self.session.clock();
+        Match::new(newest_record, now, format!("so far: {now}"))
     }
 
-    /// Iterates over the trace records in which a client request of kind `what` completed.
-    fn completed_requests(&self, what: Calls) -> impl Iterator<Item = &'a Record> {
-        self.records().filter(move |record| completes_request(record, what))
+    /// Iterates over the trace records in which a client request of this kind completed.
+    fn completed_requests(&self, kind: Calls) -> impl Iterator<Item = &'a Record> {
+        self.records().filter(move |record| completes_request(record, kind))
     }
 
-    /// Returns the latency of the client request whose completion is recorded in `answer`.
-    fn latency(&self, answer: &Record) -> Option<Span> {
-        let EventKind::Client(ClientReport::Returned { call, .. }) = &answer.what else {
+    /// Returns the latency of the client request whose completion is recorded in `response`.
+    fn latency(&self, response: &Record) -> Option<Span> {
+        let EventKind::Client(ClientReport::Returned { call, .. }) = &response.what else {
             return None;
         };
-        let begin = self.session.memory_begins().0;
-        let mut before =
-            (begin..answer.id.0).rev().filter_map(|id| self.session.record(EventId(id)));
-        let called = before.find(|record| match &record.what {
-            EventKind::Client(ClientReport::Called { call: known, .. }) => {
-                (known.client, known.serial) == (call.client, call.serial)
+        let oldest = self.session.memory_begins().0;
+        let mut earlier_records =
+            (oldest..response.id.0).rev().filter_map(|id| self.session.record(EventId(id)));
+        let request = earlier_records.find(|record| match &record.what {
+            EventKind::Client(ClientReport::Called { call: sent, .. }) => {
+                sent.client == call.client && sent.serial == call.serial
             }
             _ => false,
         })?;
-        Some(answer.at.since(called.at))
+        Some(response.at.since(request.at))
     }
 
-    /// Iterates over the completed requests that took longer than `than`, or all of them if it is
-    /// `None`.
+    /// Iterates over the completed requests that took longer than `threshold`, or all of them if it
+    /// is `None`.
     fn requests_slower_than(
         &self,
-        what: Calls,
-        than: Option<Span>,
+        kind: Calls,
+        threshold: Option<Span>,
     ) -> impl Iterator<Item = &'a Record> {
-        let is_slow =
-            move |record: &&Record| than.is_none_or(|than| self.latency(record) > Some(than));
-        self.completed_requests(what).filter(is_slow)
+        self.completed_requests(kind).filter(move |response| match threshold {
+            Some(threshold) => self.latency(response).is_some_and(|latency| latency > threshold),
+            None => true,
+        })
     }
 
     fn match_from_response(&self, record: &Record) -> Match {
         Match { took: self.latency(record), ..self.match_from_record(record) }
     }
 
-    /// Finds the first message delivered from a node that matches `from` to a node that matches
-    /// `by`. Messages sent before this context's start time are ignored.
-    fn first_delivery(&self, from: &Who, by: &Who) -> Option<Match> {
-        let sent_in_period = |record: &Record| {
-            let mut causes = record.because.iter().filter_map(|c| self.session.record(c.id()));
-            causes.any(|c| matches!(c.what, EventKind::Sent { .. }) && c.id >= self.since)
-        };
-        let record = self.records().find(|record| match &record.what {
-            EventKind::Delivered { from: sender, .. } => {
-                let nodes = sender.is_node() && record.who.is_some_and(Address::is_node);
-                nodes
-                    && self.matches_node(from, Some(*sender))
-                    && self.matches_node(by, record.who)
-                    && sent_in_period(record)
+    /// Finds the first message delivered from one of `senders` to one of `receivers`. Messages sent
+    /// before this context's start time are ignored.
+    fn first_delivery(&self, senders: &Who, receivers: &Who) -> Option<Match> {
+        for record in self.records() {
+            let EventKind::Delivered { from: sender, detail } = &record.what else { continue };
+            let receiver = record.who;
+            let is_between_nodes = sender.is_node() && receiver.is_some_and(Address::is_node);
+            if is_between_nodes
+                && self.matches_node(senders, Some(*sender))
+                && self.matches_node(receivers, receiver)
+                && self.was_sent_since_start(record)
+            {
+                return Some(Match {
+                    who: Some(*sender),
+                    text: trace_record::describe_delivery(*sender, detail, record),
+                    took: Some(record.at.since(self.start_time)),
+                    ..self.match_from_record(record)
+                });
             }
-            _ => false,
-        })?;
-        let EventKind::Delivered { from, detail } = &record.what else { return None };
-        let took = Some(record.at.since(self.since_at));
-        let text = trace_record::describe_delivery(*from, detail, record);
-        Some(Match { who: Some(*from), text, took, ..self.match_from_record(record) })
+        }
+        None
+    }
+
+    /// Returns whether a delivered message was sent at or after the first record that counts.
+    fn was_sent_since_start(&self, delivery: &Record) -> bool {
+        let mut causes =
+            delivery.because.iter().filter_map(|cause| self.session.record(cause.id()));
+        causes.any(|cause| {
+            matches!(cause.what, EventKind::Sent { .. }) && cause.id >= self.first_record
+        })
     }
 }
 
 impl Predicate {
     /// Returns the event that made the predicate true, or `None` if it is false.
-    pub fn holds(&self, look: &PredicateContext<'_>) -> Option<Match> {
+    pub fn holds(&self, context: &PredicateContext<'_>) -> Option<Match> {
         match self {
-            Predicate::Found(name) => match_raised(look, |finding| finding.property == name),
-            Predicate::Fails => match_raised(look, |finding| {
+            Predicate::Found(name) => match_raised(context, |finding| finding.property == name),
+            Predicate::Fails => match_raised(context, |finding| {
                 matches!(finding.grade, Severity::Failure | Severity::Stall)
             }),
-            Predicate::Cleared(name) => match_cleared(look, name),
-            Predicate::Stage { fault, is } => {
-                let wanted = FaultId(*fault);
-                match_fault(look, |fault, stage| fault.id == wanted && stage == is.stage())
+            Predicate::Cleared(name) => match_cleared(context, name),
+            Predicate::Stage { fault: number, is: wanted } => {
+                match_fault(context, |fault, status| {
+                    fault.id == FaultId(*number) && status == wanted.stage()
+                })
             }
-            Predicate::Fault { is, stage, on } => match_fault(look, |fault, now| {
-                let variant = crate::faults::variant(&fault.spec);
-                (variant.name == is || variant.title() == is)
-                    && stage.is_none_or(|stage| stage.stage() == now)
-                    && (*on == Who::Anybody
-                        || look.matches_node(on, target_of(look.session, fault)))
-            }),
-            Predicate::Life { who, is } => match_process_state(look, who, is.life()),
-            Predicate::Leads(who) => match_leader(look, who),
-            Predicate::Decided(slots) => look.first_match(|record| {
+            Predicate::Fault { is: name, stage, on } => match_fault_type(context, name, *stage, on),
+            Predicate::Life { who, is: state } => match_process_state(context, who, state.life()),
+            Predicate::Leads(who) => match_leader(context, who),
+            Predicate::Decided(min_slot) => context.first_match(|record| {
                 matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { slot, .. })
-                    if slot >= *slots)
+                    if slot >= *min_slot)
             }),
-            Predicate::Answered { what, times, slower } => {
-                let mut found = look.requests_slower_than(*what, *slower);
-                found
-                    .nth(times.saturating_sub(1) as usize)
-                    .map(|record| look.match_from_response(record))
+            Predicate::Answered { what: kind, times, slower } => {
+                let mut responses = context.requests_slower_than(*kind, *slower);
+                // The predicate became true with response number `times`, counted from 1.
+                let response = responses.nth(times.saturating_sub(1) as usize)?;
+                Some(context.match_from_response(response))
             }
             Predicate::Slowest => {
-                let slowest =
-                    look.completed_requests(Calls::Any).max_by_key(|record| look.latency(record));
-                slowest.map(|record| look.match_from_response(record))
+                let responses = context.completed_requests(Calls::Any);
+                let slowest = responses.max_by_key(|response| context.latency(response))?;
+                Some(context.match_from_response(slowest))
             }
-            Predicate::Heard { from, by } => look.first_delivery(from, by),
-            Predicate::Passed(span) => {
-                let gone = look.session.clock().since(look.since_at);
-                let text = format!("{span} went by");
-                (gone >= *span).then(|| Match { text, took: Some(*span), ..look.match_now() })
-            }
-            Predicate::All(parts) => {
-                let matches: Option<Vec<Match>> =
-                    parts.iter().map(|part| part.holds(look)).collect();
-                matches?.into_iter().max_by_key(|found| found.record)
-            }
+            Predicate::Heard { from, by } => context.first_delivery(from, by),
+            Predicate::Passed(duration) => match_elapsed(context, *duration),
+            Predicate::All(parts) => match_all(context, parts),
             Predicate::Any(parts) => {
-                let matches = parts.iter().filter_map(|part| part.holds(look));
+                let matches = parts.iter().filter_map(|part| part.holds(context));
                 matches.min_by_key(|found| found.record)
             }
-            // `Not` has no event to return, so use the earliest record, `look.since`. An enclosing
-            // `All` returns its latest match, and will therefore pick a real event instead.
-            Predicate::Not(part) => {
-                let holds = part.holds(look).is_none();
-                holds.then(|| Match { record: look.since, at: look.since_at, ..look.match_now() })
-            }
-            Predicate::Event(name) => look.named_event(name).cloned(),
-            Predicate::After(name, part) => {
-                let mark = look.named_event(name)?;
-                part.holds(&look.since(EventId(mark.record.0 + 1), mark.at))
-            }
-            Predicate::In(name, part) => part.holds(&look.in_side_run(name)?),
+            Predicate::Not(part) => match_not(context, part),
+            Predicate::Event(name) => context.named_event(name).cloned(),
+            Predicate::After(name, part) => part.holds(&context.after_event(name)?),
+            Predicate::In(name, part) => part.holds(&context.in_side_run(name)?),
+            // Divergence involves several runs, so the comparison step checks it.
             Predicate::Parts => None,
             Predicate::Returned(_)
             | Predicate::Forgot(_)
             | Predicate::Appended(_)
             | Predicate::Contained { .. }
             | Predicate::Judged { .. }
-            | Predicate::GaveUp => look.first_match(|record| self.matches_record(record, look)),
+            | Predicate::GaveUp => {
+                context.first_match(|record| self.matches_record(record, context))
+            }
         }
     }
 
     /// Like `holds`, but also counts the matching events.
-    pub fn counted(&self, look: &PredicateContext<'_>) -> Option<Match> {
-        let found = self.holds(look)?;
-        Some(Match { count: self.count(look), ..found })
+    pub fn counted(&self, context: &PredicateContext<'_>) -> Option<Match> {
+        let found = self.holds(context)?;
+        Some(Match { count: self.count(context) as u32, ..found })
     }
 
-    fn count(&self, look: &PredicateContext<'_>) -> u32 {
-        let count = match self {
-            Predicate::Answered { what, slower, .. } => {
-                look.requests_slower_than(*what, *slower).count()
+    /// Counts the events that satisfy a predicate that is known to hold.
+    fn count(&self, context: &PredicateContext<'_>) -> usize {
+        match self {
+            Predicate::Answered { what: kind, slower, .. } => {
+                context.requests_slower_than(*kind, *slower).count()
             }
             Predicate::Found(name) => {
-                let found = look.session.signals().filter_map(Signal::raised);
-                found.filter(|f| f.event >= look.since && f.property == name).count()
+                raised_findings(context).filter(|finding| finding.property == name).count()
             }
             Predicate::After(name, part) => {
-                return look.named_event(name).map_or(0, |mark| {
-                    part.count(&look.since(EventId(mark.record.0 + 1), mark.at))
-                });
+                context.after_event(name).map_or(0, |later| part.count(&later))
             }
             Predicate::In(name, part) => {
-                return look.in_side_run(name).map_or(0, |look| part.count(&look));
+                context.in_side_run(name).map_or(0, |side_run| part.count(&side_run))
             }
-            _ => look.records().filter(|record| self.matches_record(record, look)).count().max(1),
-        };
-        count as u32
+            _ => {
+                let records =
+                    context.records().filter(|record| self.matches_record(record, context));
+                // `matches_record` does not cover every predicate. The others count as one event.
+                records.count().max(1)
+            }
+        }
     }
 
-    /// Returns whether a single record satisfies the predicate.
-    fn matches_record(&self, record: &Record, look: &PredicateContext<'_>) -> bool {
+    /// Returns whether a single record satisfies the predicate. Only the predicates that `holds`
+    /// delegates to this method can match.
+    fn matches_record(&self, record: &Record, context: &PredicateContext<'_>) -> bool {
         match (self, &record.what) {
             // `Returned` means that a node restarted. Every node also boots at time zero, which
             // does not count.
             (Predicate::Returned(who), EventKind::Booted) => {
-                record.at > Instant::ZERO && look.matches_node(who, record.who)
+                record.at > Instant::ZERO && context.matches_node(who, record.who)
             }
             (Predicate::Forgot(who), EventKind::Forgot { writes }) => {
-                *writes > 0 && look.matches_node(who, record.who)
+                *writes > 0 && context.matches_node(who, record.who)
             }
             (Predicate::Appended(who), EventKind::Noted(ProtocolEvent::Appended { .. })) => {
-                look.matches_node(who, record.who)
+                context.matches_node(who, record.who)
             }
             (
                 Predicate::Contained { by, at },
-                EventKind::Noted(ProtocolEvent::Contained { by: found, .. }),
+                EventKind::Noted(ProtocolEvent::Contained { by: mechanism, .. }),
             ) => {
-                (by == found || by == crate::mechanisms::title(found))
-                    && look.matches_node(at, record.who)
+                // A lesson may name the mechanism by its identifier or by its display title.
+                (by == mechanism || by == crate::mechanisms::title(mechanism))
+                    && context.matches_node(at, record.who)
             }
             (Predicate::GaveUp, EventKind::Client(ClientReport::GaveUp { .. })) => true,
             (
                 Predicate::Judged { node, healthy },
-                EventKind::Client(ClientReport::Judged { node: found, healthy: says, .. }),
-            ) => healthy == says && look.matches_node(node, Some(*found)),
+                EventKind::Client(ClientReport::Judged {
+                    node: address, healthy: reported, ..
+                }),
+            ) => healthy == reported && context.matches_node(node, Some(*address)),
             _ => false,
         }
     }
 }
 
 /// Returns whether a record completes a request of the given kind. A redirect does not count.
-fn completes_request(record: &Record, what: Calls) -> bool {
+fn completes_request(record: &Record, kind: Calls) -> bool {
     let EventKind::Client(ClientReport::Returned { op, outcome, .. }) = &record.what else {
         return false;
     };
-    let asked = match what {
+    let is_of_kind = match kind {
         Calls::Any => true,
         Calls::Read => matches!(op, Op::Read { .. }),
         Calls::Write => matches!(op, Op::Write { .. }),
     };
-    asked && !matches!(outcome, Outcome::Redirect(_))
+    is_of_kind && !matches!(outcome, Outcome::Redirect(_))
 }
 
-fn match_raised(look: &PredicateContext<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
-    look.session.signals().find_map(|signal| match signal {
-        Signal::Raised(finding) if finding.event >= look.since && fits(finding) => {
-            Some(match_from_finding(look.session, finding))
-        }
-        _ => None,
-    })
+/// Iterates over the findings that the oracles have raised since the context's start.
+fn raised_findings<'a>(context: &PredicateContext<'a>) -> impl Iterator<Item = &'a Finding> {
+    let findings = context.session.signals().filter_map(Signal::raised);
+    findings.filter(|finding| finding.event >= context.first_record)
 }
 
-fn match_cleared(look: &PredicateContext<'_>, name: &str) -> Option<Match> {
-    look.session.signals().find_map(|signal| match signal {
+fn match_raised(
+    context: &PredicateContext<'_>,
+    is_wanted: impl Fn(&Finding) -> bool,
+) -> Option<Match> {
+    let finding = raised_findings(context).find(|finding| is_wanted(finding))?;
+    Some(match_from_finding(context.session, finding))
+}
+
+/// Matches the first event at which a violation of the property `name` ended.
+fn match_cleared(context: &PredicateContext<'_>, name: &str) -> Option<Match> {
+    context.session.signals().find_map(|signal| match signal {
         Signal::Cleared { property, subject, at, event }
-            if *property == name && *event >= look.since =>
+            if *property == name && *event >= context.first_record =>
         {
             let (who, term) = node_and_term(*subject);
             let text = match *property {
                 "lacks acknowledged data" => format!("{subject} has all acknowledged writes again"),
                 _ => format!("error ended at {subject}: {}", display_names::error_name(property)),
             };
-            Some(Match { record: *event, at: *at, who, term, text, took: None, count: 1 })
+            Some(Match { who, term, ..Match::new(*event, *at, text) })
         }
         _ => None,
     })
 }
 
-fn match_fault(
-    look: &PredicateContext<'_>,
-    fits: impl Fn(&Fault, FaultStatus) -> bool,
+fn match_elapsed(context: &PredicateContext<'_>, duration: Span) -> Option<Match> {
+    if context.session.clock().since(context.start_time) < duration {
+        return None;
+    }
+    let text = format!("{duration} went by");
+    Some(Match { text, took: Some(duration), ..context.match_now() })
+}
+
+/// Returns the latest of the matches, if every part holds.
+fn match_all(context: &PredicateContext<'_>, parts: &[Predicate]) -> Option<Match> {
+    let matches: Option<Vec<Match>> = parts.iter().map(|part| part.holds(context)).collect();
+    matches?.into_iter().max_by_key(|found| found.record)
+}
+
+fn match_not(context: &PredicateContext<'_>, part: &Predicate) -> Option<Match> {
+    if part.holds(context).is_some() {
+        return None;
+    }
+    // `Not` has no event to return, so use the earliest record. An enclosing `All` returns its
+    // latest match, and will therefore pick a real event instead.
+    Some(Match { record: context.first_record, at: context.start_time, ..context.match_now() })
+}
+
+/// Matches a fault of the type called `name`, with the wanted status and target.
+fn match_fault_type(
+    context: &PredicateContext<'_>,
+    name: &str,
+    wanted_status: Option<StageName>,
+    target: &Who,
 ) -> Option<Match> {
-    let faults = look.session.faults();
-    let (fault, stage) = faults.into_iter().find(|(fault, stage)| fits(fault, *stage))?;
-    let injected = injection(look.session, fault.id)?;
-    let record = match stage {
-        FaultStatus::Active => look.session.activation_of(fault.id).unwrap_or(injected),
+    match_fault(context, |fault, status| {
+        let variant = crate::faults::variant(&fault.spec);
+        (variant.name == name || variant.title() == name)
+            && wanted_status.is_none_or(|wanted| wanted.stage() == status)
+            && (*target == Who::Anybody
+                || context.matches_node(target, target_of(context.session, fault)))
+    })
+}
+
+/// Matches the first wanted fault: at its activation if it is active, and else at its injection.
+fn match_fault(
+    context: &PredicateContext<'_>,
+    is_wanted: impl Fn(&Fault, FaultStatus) -> bool,
+) -> Option<Match> {
+    let session = context.session;
+    let (fault, status) =
+        session.faults().into_iter().find(|(fault, status)| is_wanted(fault, *status))?;
+    let injected = injection(session, fault.id)?;
+    let record = match status {
+        FaultStatus::Active => session.activation_of(fault.id).unwrap_or(injected),
         FaultStatus::Dormant | FaultStatus::Healed => injected,
     };
-    let at = look.session.record(record).map_or(fault.at, |record| record.at);
-    let text = crate::lab::text::fault_descriptions::broke(look.session, &fault);
-    let who = target_of(look.session, &fault);
-    Some(Match { record, at, who, term: None, text, took: None, count: 1 })
+    let at = session.record(record).map_or(fault.at, |record| record.at);
+    let text = fault_descriptions::broke(session, &fault);
+    Some(Match { who: target_of(session, &fault), ..Match::new(record, at, text) })
 }
 
 /// Returns the record at which a fault was injected.
 fn injection(session: &Session, fault: FaultId) -> Option<EventId> {
-    let found = session.milestones().find(|m| m.what == MilestoneEvent::Injected(fault))?;
+    let found =
+        session.milestones().find(|milestone| milestone.what == MilestoneEvent::Injected(fault))?;
     Some(found.record)
 }
 
@@ -432,11 +519,13 @@ fn target_of(session: &Session, fault: &Fault) -> Option<Address> {
         Some(Target::Nodes(nodes)) => return nodes.first().copied(),
         Some(_) | None => {}
     }
-    let from = injection(session, fault.id)?.0;
-    let mut after =
-        (from..from + TARGET_SEARCH_RECORDS).filter_map(|id| session.record(EventId(id)));
-    after.find_map(|record| match &record.what {
-        EventKind::Pulled { fault: of, lever: primitive } if *of == fault.id => {
+
+    // A target such as "the leader" is resolved when the fault's primitives are applied.
+    let EventId(first) = injection(session, fault.id)?;
+    let mut records =
+        (first..first + TARGET_SEARCH_RECORDS).filter_map(|id| session.record(EventId(id)));
+    records.find_map(|record| match &record.what {
+        EventKind::Pulled { fault: id, lever: primitive } if *id == fault.id => {
             first_target(primitive)
         }
         _ => None,
@@ -444,42 +533,49 @@ fn target_of(session: &Session, fault: &Fault) -> Option<Address> {
 }
 
 fn first_target(primitive: &FaultPrimitive) -> Option<Address> {
-    primitive.groups().0.members().first().copied()
+    let (targets, _receivers) = primitive.groups();
+    targets.members().first().copied()
 }
 
+/// Matches the latest record in which a selected node entered the state that it is now in.
 fn match_process_state(
-    look: &PredicateContext<'_>,
-    who: &Who,
-    wanted: ProcessState,
+    context: &PredicateContext<'_>,
+    selector: &Who,
+    state: ProcessState,
 ) -> Option<Match> {
-    let scene = look.session.scene();
-    let found =
-        scene.nodes.iter().find(|n| n.life == wanted && look.matches_node(who, Some(n.address)))?;
-    let changed = |record: &&Record| {
-        record.who == Some(found.address) && record.what == EventKind::Life(wanted)
-    };
-    let record = look.session.newest_records().find(changed);
-    let who = Some(found.address);
-    let unchanged =
-        || Match { who, text: format!("{} is running", found.address), ..look.match_now() };
-    Some(record.map_or_else(unchanged, |record| look.match_from_record(record)))
+    let nodes = context.session.scene().nodes;
+    let address = nodes
+        .iter()
+        .filter(|node| node.life == state)
+        .map(|node| node.address)
+        .find(|address| context.matches_node(selector, Some(*address)))?;
+
+    let state_change = context
+        .session
+        .newest_records()
+        .find(|record| record.who == Some(address) && record.what == EventKind::Life(state));
+    if let Some(record) = state_change {
+        return Some(context.match_from_record(record));
+    }
+    // No record of a change of state is in memory, as for a node that has always been up.
+    Some(Match { who: Some(address), text: format!("{address} is running"), ..context.match_now() })
 }
 
-fn match_leader(look: &PredicateContext<'_>, who: &Who) -> Option<Match> {
-    let scene = look.session.scene();
-    let leading = scene.nodes.iter().filter(|node| look.is_leader(node.address));
-    let found =
-        leading.map(|node| node.address).find(|node| look.matches_node(who, Some(*node)))?;
-    let took = |record: &&Record| {
-        let role =
-            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, .. }));
-        role && record.who == Some(found)
-    };
-    let record = look.session.newest_records().find(took);
-    Some(record.map_or_else(
-        || Match { who: Some(found), ..look.match_now() },
-        |record| look.match_from_record(record),
-    ))
+/// Matches the record in which the current leader was elected, if it is one of the selected nodes.
+fn match_leader(context: &PredicateContext<'_>, selector: &Who) -> Option<Match> {
+    let nodes = context.session.scene().nodes;
+    let leader = nodes.iter().map(|node| node.address).find(|address| {
+        context.is_leader(*address) && context.matches_node(selector, Some(*address))
+    })?;
+
+    let election = context.session.newest_records().find(|record| {
+        matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, .. }))
+            && record.who == Some(leader)
+    });
+    match election {
+        Some(record) => Some(context.match_from_record(record)),
+        None => Some(Match { who: Some(leader), ..context.match_now() }),
+    }
 }
 
 fn match_from_finding(session: &Session, finding: &Finding) -> Match {
@@ -487,10 +583,11 @@ fn match_from_finding(session: &Session, finding: &Finding) -> Match {
     // If the violation is not about a particular node, use the node of the trace record at which it
     // was detected.
     let who = who.or_else(|| session.record(finding.event)?.who);
-    let (record, at, text) = (finding.event, finding.at, findings::for_lesson(session, finding));
-    Match { record, at, who, term, text, took: None, count: 1 }
+    let text = findings::for_lesson(session, finding);
+    Match { who, term, ..Match::new(finding.event, finding.at, text) }
 }
 
+/// Returns the node or client, and the term, that a finding is about, as far as it has them.
 const fn node_and_term(subject: Subject) -> (Option<Address>, Option<u64>) {
     match subject {
         Subject::Node(node) | Subject::Pair(node, _) => (Some(node), None),

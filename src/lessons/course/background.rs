@@ -1,4 +1,7 @@
-//! Tells the messages of a user's demo from the traffic that was under way when it began.
+//! Tells the messages of a demo from the *background*: the traffic that was already under way.
+//!
+//! A *demo* is what a user did by hand in a run, replayed as slides by `script`. The slides can
+//! leave out the background, so that other clients' requests do not crowd out the user's.
 
 use std::collections::BTreeSet;
 
@@ -15,6 +18,9 @@ pub(super) struct Background {
 
 impl Background {
     /// Returns whether a record follows only from what happened before the demo.
+    ///
+    /// Follows the direct causes of the record backwards. Every path must reach a record from
+    /// before `start` without passing an adopted message or an event that the demo began.
     pub fn includes(&self, session: &Session, id: EventId) -> bool {
         let mut pending = vec![id];
         let mut visited = BTreeSet::new();
@@ -35,7 +41,8 @@ impl Background {
                     has_parent = true;
                 }
             }
-            // A timer may have been set earlier, but it is the user who lets it fire.
+            // A record without a direct cause began within the demo. So did a timer that fired: it
+            // may have been set earlier, but it is the user who lets it fire.
             if !has_parent || matches!(record.what, EventKind::Fired { .. }) {
                 return false;
             }

@@ -1,7 +1,9 @@
-//! A lesson inside the released `Lesson` type.
+//! Wraps a `CourseLesson` (format version 3) in the public `Lesson` type, and unwraps it again.
 //!
-//! Its source travels as a directive among the `figures`. The steps are its text and questions
-//! without pictures, so that a program that knows only `Lesson` can still list and play it.
+//! `Lesson` belongs to the earlier formats, and is called *released* here because its fields can no
+//! longer change. So the file's whole text is stored as the first of its `figures`, and is parsed
+//! again when it is needed. Each beat (a page of the lesson) also becomes a step without a picture,
+//! so that a program that knows only `Lesson` can still list and play the lesson.
 
 use std::sync::Arc;
 
@@ -15,6 +17,7 @@ use crate::lessons::glossary;
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
 
+/// Parses and validates a lesson. `name` is the file name that error messages show.
 pub(crate) fn read(name: &str, text: &str) -> Result<CourseLesson, Report> {
     let mut lesson: CourseLesson = read_ron(name, text)?;
     lesson.prepare().map_err(|problem| problem.report(name, text))?;
@@ -76,6 +79,7 @@ fn released_step(index: usize, beat: &Beat) -> LessonStep {
 }
 
 impl CourseLesson {
+    /// Makes the last page. Its `can` is the goal without the leading "You can".
     fn end_step(&self) -> LessonStep {
         let terms = self.terms();
         let glossary_entries = terms.iter().filter_map(|term| glossary::find(term));
@@ -97,7 +101,7 @@ impl CourseLesson {
 
         Lesson {
             beats: steps,
-            figures: vec![Payload::Lesson.wrap(source)],
+            figures: vec![Payload::Lesson.encode(source)],
             title: self.title,
             goal: self.goal,
             minutes: self.minutes,
@@ -120,6 +124,6 @@ impl Lesson {
     }
 
     pub(crate) fn course_source(&self) -> Option<&str> {
-        Payload::Lesson.unwrap(self.figures.first()?)
+        Payload::Lesson.decode(self.figures.first()?)
     }
 }

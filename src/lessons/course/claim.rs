@@ -1,6 +1,11 @@
 //! The claims that a lesson makes about a picture, such as `n1.role = leader`.
 //!
-//! A claim is about what the learner sees, so it is compared with a value as it is shown.
+//! A claim has a *target* (`n1.role`) and an optional *test* (`= leader`). A picture has one
+//! *scene* for each run that it shows. A target is about all of them, unless it starts with the
+//! name of a run, as `left/n1.role` does.
+//!
+//! A claim is about what the learner sees, so it is compared with a value as it is shown. Release
+//! 0.4.0 showed some values under other names, and lessons that use those names still work.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -44,6 +49,7 @@ const SIGNS: [(&str, Sign); 11] = [
 ];
 
 impl Sign {
+    /// Returns whether the sign compares numbers by size, as opposed to texts for equality.
     pub const fn is_order(self) -> bool {
         !matches!(self, Sign::Equal | Sign::Unequal)
     }
@@ -53,7 +59,8 @@ impl Sign {
     }
 }
 
-/// Reads the number that a value starts with. A duration is in milliseconds.
+/// Reads the number that a value starts with: 40 from `40%`, and 1200 from `1,200/s`. A duration is
+/// converted to milliseconds, so `2 s` gives 2000.
 pub(super) fn number(value: &str) -> Option<f64> {
     let digits = value.split([' ', '%', '×', 'x', '/']).next()?.replace(',', "");
     let number = match (digits.parse::<f64>(), value.rsplit_once(' ')) {
@@ -66,12 +73,19 @@ pub(super) fn number(value: &str) -> Option<f64> {
     number.is_finite().then_some(number)
 }
 
+/// The parts of a claim such as `clients.failed > 0`, before trimming.
+struct ClaimParts<'a> {
+    target: &'a str,
+    sign: Sign,
+    value: &'a str,
+}
+
 /// Splits a claim into its target, sign and value.
-fn split_at_sign(text: &str) -> Option<(&str, Sign, &str)> {
+fn split_at_sign(text: &str) -> Option<ClaimParts<'_>> {
     // A name may contain a sign, so prefer one with spaces around it.
     for (spelling, sign) in SIGNS {
         if let Some((target, value)) = text.split_once(&format!(" {spelling} ")) {
-            return Some((target, sign, value));
+            return Some(ClaimParts { target, sign, value });
         }
     }
 
@@ -83,7 +97,7 @@ fn split_at_sign(text: &str) -> Option<(&str, Sign, &str)> {
         .into_iter()
         .filter(|(spelling, _)| test.starts_with(spelling))
         .max_by_key(|(spelling, _)| spelling.len())?;
-    Some((target, sign, &test[spelling.len()..]))
+    Some(ClaimParts { target, sign, value: &test[spelling.len()..] })
 }
 
 impl Claim {
@@ -96,7 +110,7 @@ impl Claim {
         // A sign within a quoted text or a URL is not a test.
         let is_literal = text.ends_with('\'') || text.contains("://");
         match split_at_sign(text) {
-            Some((target, sign, value)) if !is_literal => Claim {
+            Some(ClaimParts { target, sign, value }) if !is_literal => Claim {
                 target: target.trim().to_owned(),
                 test: Some((sign, value.trim().to_owned())),
             },
@@ -154,10 +168,12 @@ impl Claim {
         scenes.all(|(scene, id)| self.accepts(value_of(scene, id).as_deref()))
     }
 
+    /// Returns whether the claim holds with either today's names or those of 0.4.0.
     pub fn holds(&self, picture: &Picture) -> bool {
         self.holds_today(picture) || self.held_formerly(picture)
     }
 
+    /// Like `holds`, but for a single scene. The target must not start with the name of a run.
     pub(super) fn holds_in(&self, scene: &Scene) -> bool {
         let values = [scene.value(&self.target), scene.former_value(&self.target)];
         values.iter().any(|value| self.accepts(value.as_deref()))

@@ -1,4 +1,11 @@
-//! Follows the conditions that a step sets for its chain and its marks.
+//! Works out how much of a step's chain has occurred, and which nodes have its marks.
+//!
+//! - The *chain* has three *stages*: the fault, the error and the failure. The step gives each
+//!   stage a *link*, which is a label and its conditions, such as `("stale read", "linearizable")`.
+//! - A *mark* is a label on each node that has met a condition, such as `Mark("has A", "log = A")`.
+//!
+//! Both stay in the picture after their conditions have stopped holding, so `Conditions` remembers
+//! them from one scene (the picture of a run at one moment) to the next.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +18,7 @@ use crate::sim::FaultId;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Conditions {
-    /// The links of `Step::chain` that have occurred.
+    /// The links of `Step::chain` that have occurred, each as its label and its conditions.
     occurred: BTreeSet<(String, String)>,
     /// The nodes that each mark has been put on.
     marked: BTreeMap<String, BTreeSet<String>>,
@@ -62,7 +69,7 @@ fn holds(
     is_injected || violated(session, &condition.target).is_some()
 }
 
-/// Gives the part that a claim is about the colour of a stage.
+/// Gives the value that a claim is about, such as `n1.disk`, the colour of a stage.
 fn colour(actors: &mut [Actor], claim: &Claim, stage: usize) {
     let Some((owner, part)) = claim.target.rsplit_once('.') else { return };
     for actor in actors.iter_mut().filter(|actor| actor.id == owner) {
@@ -102,6 +109,7 @@ impl Conditions {
             let claims = Claim::all(conditions);
             if claims.iter().all(|claim| holds(claim, session, faults, scene)) {
                 self.occurred.insert(link.clone());
+                // Only the value in the link's last claim gets the colour of the stage.
                 if let Some(last) = claims.last() {
                     colour(&mut scene.actors, last, stage);
                 }

@@ -1,4 +1,13 @@
-//! A picture in words.
+//! Describes a lesson's picture in words, for a screen reader, a handout or an error message.
+//!
+//! A picture has a *scene* for each run. A scene's *actors* are its nodes and clients, and its
+//! *rows* are the messages and events. The new rows come before the values that each actor shows:
+//!
+//! ```text
+//! n1: heartbeat to n2 to n3 (lost). n1: leader, term 2. n3: crashed.
+//! ```
+
+use itertools::Itertools;
 
 use super::picture::{Actor, Picture, Row, STAGES, Scene, state_word};
 use crate::sim::ProcessState;
@@ -22,7 +31,7 @@ fn describe_actor(actor: &Actor) -> Option<String> {
 }
 
 impl Scene {
-    /// Puts the scene into words, for a screen reader or a handout.
+    /// Puts the scene into words. Leaves out the rows that earlier moves have added.
     fn describe(&self) -> String {
         let mut sentences = Vec::new();
         if !self.title.is_empty() {
@@ -32,7 +41,8 @@ impl Scene {
             sentences.push(format!("{}: {note}.", model.name()));
         }
         for row in self.rows.iter().flatten() {
-            // A changed part is described with its actor.
+            // Skip a row that only reports a changed value, because `describe_actor` gives that
+            // value below.
             let is_changed_part = row.part.is_some() && row.to.is_empty();
             if row.is_new && !is_changed_part {
                 sentences.push(self.describe_row(row));
@@ -77,6 +87,6 @@ impl Scene {
 
 impl Picture {
     pub fn describe(&self) -> String {
-        self.scenes.iter().map(Scene::describe).collect::<Vec<_>>().join(" ")
+        self.scenes.iter().map(Scene::describe).join(" ")
     }
 }

@@ -1,4 +1,17 @@
-//! Tests what a text points at and claims against a picture's data, whatever is drawn of it.
+//! Checks a lesson's text against the data of its picture, whether or not that data is drawn.
+//!
+//! In `[the leader](n1.role = leader)`, the whole is a *pointer*, `n1.role = leader` is a *claim*,
+//! `n1.role` is its *target* and `= leader` is its *test*. A *phrase* is a text whose pointers have
+//! been parsed. A picture has a *scene* for each run.
+//!
+//! Three functions check a phrase:
+//!
+//! - `unfounded` finds a reference to something that cannot exist. It lets a false claim pass, as a
+//!   wrong answer in a poll needs.
+//! - `untrue` also finds a false claim. `all_untrue` lists every such error.
+//! - `doubtful` lists what only deserves a warning.
+
+use itertools::Itertools;
 
 use super::claim::{Claim, Sign};
 use super::markup::Phrase;
@@ -53,15 +66,20 @@ fn unknown_run(target: &str, picture: &Picture) -> Problem {
 /// Finds a run, a target or a value in a claim that cannot exist, whatever happens in the run. It is
 /// enough for the claim to make sense in one of the runs.
 pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
+    // A test of a value needs a value that the target can have. Any other claim needs only a target
+    // that exists.
     let mut problem = None;
     for (scene, id) in picture.scenes_about(&claim.target) {
-        if let Some(values) = scene.values(id)
+        if let Some(values) = scene.possible_values(id)
             && let Some((sign, wanted)) = claim.test()
         {
             let shown = scene.value(id).filter(|value| !value.is_empty());
             let range = Range { values, vocabulary: &scene.vocabulary, shown: shown.as_deref() };
-            let is_possible =
-                if sign.is_order() { range.has_bound(wanted) } else { range.contains(wanted) };
+            let is_possible = if sign.is_order() {
+                range.is_comparable_with(wanted)
+            } else {
+                range.contains(wanted)
+            };
             if is_possible {
                 return None;
             }
@@ -71,6 +89,7 @@ pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
         }
     }
 
+    // No run has the target. That is no error for a text, which only the drawing contains.
     if problem.is_none() && !is_text(&claim.target) {
         return Some(unknown_target(&claim.target, picture));
     }
@@ -127,6 +146,8 @@ fn absent_target(claim: &Claim, picture: &Picture) -> Option<String> {
 
 fn is_absent(scene: &Scene, id: &str) -> bool {
     let is_unknown = !is_text(id) && !scene.has_target(id);
+    // A stage of the chain (fault, error or failure) is a known target from the start, but has no
+    // value until it has occurred.
     let is_future_stage =
         STAGES.contains(&id) && scene.chain.is_some() && scene.value(id).is_none();
     is_unknown || is_future_stage
@@ -205,6 +226,7 @@ fn broken_pointer(
         "[" => before.ends_with([']', ')']),
         // `[words]target = value)`
         "]" => is_closed && first.has_test(),
+        // `{target`, or a `{target}` that was not filled in
         _ => true,
     };
     if looks_like_pointer && is_target(target, picture) {
@@ -214,6 +236,8 @@ fn broken_pointer(
         return Some(BrokenPointer { problem: Problem::at(&[], message, expected), is_false });
     }
 
+    // The brackets are ordinary prose, which may still contain a false claim, as in
+    // `(n1.term = 3)`. Only an opening bracket can begin one.
     if bracket == "]" {
         return None;
     }
@@ -231,8 +255,10 @@ fn false_claim_in_prose(claim: &Claim, picture: &Picture) -> Option<Problem> {
     false_claim(claim, picture)
 }
 
-/// Returns whether a claim holds only because its value is impossible. One that merely has the wrong
-/// case, as `!= Leader` has for a leader, is false.
+/// Returns whether a claim holds only because its value is impossible, as `n1.role != banana` does.
+/// Such a claim gets only a warning.
+///
+/// `!= Leader` about a `leader` is an exception: it differs only in case, so it stays an error.
 fn is_vacuous(claim: &Claim, picture: &Picture) -> bool {
     let Some((sign, wanted)) = claim.test() else { return false };
     if sign.is_order() || !claim.holds(picture) {
@@ -244,7 +270,8 @@ fn is_vacuous(claim: &Claim, picture: &Picture) -> bool {
     differs_beyond_case && meaningless(claim, picture).is_some()
 }
 
-/// Lists the parts of a phrase that refer to nothing, and the claims that fail `test`.
+/// Lists the broken pointer, if one claims something false, then the `{values}` that the picture
+/// lacks, and then the claims that are meaningless or fail `test`.
 fn problems(
     phrase: &Phrase,
     picture: &Picture,
@@ -300,11 +327,12 @@ fn former_name(claim: &Claim, picture: &Picture) -> Option<Problem> {
     if claim.holds_today(picture) || !claim.held_formerly(picture) {
         return None;
     }
-    let shown = picture.values(&claim.target).flatten().collect::<Vec<_>>().join("` and `");
+    let shown = picture.values(&claim.target).flatten().join("` and `");
     let message = format!("`{claim}` uses a former name: the picture now has `{shown}`");
     Some(Problem::at(&[], message, "the name that the picture shows"))
 }
 
+/// Returns the first problem of `all_untrue`. `path` is where the phrase is written in its file.
 pub(crate) fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
     all_untrue(phrase, picture, path).into_iter().next()
 }

@@ -1,4 +1,8 @@
-//! Records a part of any run as the frames of a lesson's picture.
+//! Records a part of any run, such as the user's own in the lab, as an animation in a lesson's
+//! style.
+//!
+//! A lesson's step supplies the *cast*, which lists what to draw. The cast is read after each
+//! event.
 
 use super::CourseLesson;
 use super::format::Step;
@@ -33,7 +37,8 @@ pub(crate) fn record(
     let mut recorder = Recorder::new(String::new(), vocabulary);
     recorder.faults = named_faults(lesson, &session);
 
-    // This reads the past, whose messages are not shown.
+    // Let the recorder take in everything before `start`, and then mark that as old, so that its
+    // messages do not appear as new in the first frame.
     recorder.capture(&session, step, None);
     recorder.begin_moves();
 

@@ -1,4 +1,16 @@
-//! The file format. `docs/writing-lessons.md` describes it for authors.
+//! The file format of a lesson. `docs/writing-lessons.md` describes it for authors.
+//!
+//! ```text
+//! CourseLesson
+//!   Step          one picture, of one run or of several side by side
+//!     Member      an item of the step's *cast*: a node, a client, a chart, ...
+//!       Part      a value that the member shows, such as its role
+//!     Beat        one page: a sentence, a question or a task
+//! ```
+//!
+//! A *move* is a line such as `crash n1` or `run 2s`, which a step's `setup` or a beat's `play`
+//! carries out on the run. A *decision* is a beat at which the learner chooses: a question or a
+//! task. A *gauge* is a measured value of an incident, which is a simulated real-world outage.
 
 use std::collections::BTreeMap;
 
@@ -54,13 +66,15 @@ pub(crate) struct Step {
     /// Starts new runs, with these moves. Without it, the step goes on with the runs before it.
     pub setup: Option<Vec<String>>,
     pub scenario: Option<ScenarioRef>,
+    /// Settings that change the scenario, such as `nodes = 5`.
     pub with: String,
     pub seed: Option<u64>,
+    /// The runs to show side by side. Empty for a single run.
     pub runs: Vec<Variant>,
     pub cast: Vec<Member>,
     /// What the picture calls a client, a node or a property in the chain.
     pub names: BTreeMap<String, String>,
-    /// Rows of cards, each with a name or a `.` for every column.
+    /// Where the boxes go, row by row, with `.` for an empty place: `["c1 n1", ". n2"]`.
     pub seats: Vec<String>,
     /// The name of the fault, the error and the failure, each with the conditions for it.
     pub chain: Vec<(String, String)>,
@@ -89,6 +103,7 @@ pub(crate) enum View {
     SequenceAndTable,
 }
 
+/// An item of a step's cast. Its first string is usually an ID, such as `n1`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) enum Member {
@@ -145,6 +160,7 @@ pub(crate) enum Member {
     History,
     /// The steps of an incident so far by class, and its conclusions once it is over.
     Cascade,
+    /// The whole hierarchy of failure models, as a tree.
     Hierarchy,
     /// Failure models with a note on each, drawn inside those that include them.
     Models(Vec<(Model, String)>),
@@ -165,6 +181,7 @@ pub(crate) enum Member {
     },
 }
 
+/// A value that a member shows. `Role` to `State` are those of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub(crate) enum Part {
     Role,
@@ -192,6 +209,7 @@ pub(crate) enum Part {
     State,
     /// A client's latest request.
     Result,
+    /// How often the store has applied the latest write.
     Applied,
     /// The IDs of the writes that a store with idempotency has applied.
     Ids,
@@ -206,6 +224,7 @@ pub(crate) enum Part {
     Count(String, String),
 }
 
+/// A line of a `Chart`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 pub(crate) enum Series {
     Requests,
@@ -264,8 +283,10 @@ impl Model {
     }
 }
 
+/// A panel of an on-call case's dashboard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub(crate) enum Panel {
+    /// The alert that paged the on-call engineer.
     Page,
     Clients,
     Nodes,
@@ -344,7 +365,7 @@ impl Step {
         self.cast.iter().any(|member| member.parts().contains(part))
     }
 
-    /// Returns the column and the row that `seats` gives to a card.
+    /// Returns the column and the row that `seats` gives to the box with this ID.
     pub fn seat(&self, id: &str) -> Option<(u16, u16)> {
         for (row, names) in self.seats.iter().enumerate() {
             if let Some(column) = names.split_whitespace().position(|name| name == id) {
@@ -398,7 +419,8 @@ impl Member {
             || self.map_labels().is_some()
     }
 
-    /// Returns the chosen labels if this is a map. None is chosen for a whole map.
+    /// Returns the labels of the places and links to draw, if this is a map. The list is empty for
+    /// a whole map.
     pub fn map_labels(&self) -> Option<&[String]> {
         match self {
             Member::Map => Some(&[]),
@@ -484,7 +506,8 @@ impl Beat {
         matches!(self, Beat::Try { .. })
     }
 
-    /// Returns whether the answer counts. A prediction or a task comes before the teaching.
+    /// Returns whether the answer counts towards the pass mark. Predictions and tasks do not count,
+    /// because the learner meets them before the lesson has taught the answer.
     pub const fn is_scored(&self) -> bool {
         matches!(self, Beat::Ask { play, .. } if play.is_empty())
     }

@@ -1,4 +1,11 @@
 //! The heartbeats of one node over time, as its failure detector sees them.
+//!
+//! The *observer* is the node that runs the detector, and the *subject* is the node that it
+//! watches. The *silence* is the time since the last heartbeat arrived. *Phi* is the suspicion
+//! level of a phi accrual detector, which grows with the silence.
+//!
+//! `HeartbeatLog::observe` takes in the trace. `HeartbeatLog::read` then returns a `Timeline` to
+//! draw, and the detector's box with the *readings* (figures) that the lesson asks for.
 
 use super::format::Reading;
 use super::picture::{Actor, ERROR_STAGE, Line};
@@ -9,12 +16,19 @@ use crate::lab::text::durations;
 use crate::protocols::common::diagram::Detection;
 use crate::sim::{Address, EventKind, FaultId, Instant, ProcessState, ProtocolEvent, Record, Span};
 
+/// The forms that a duration is shown in. `#` stands for a whole number.
 const DURATION: Values = Values::OneOf(&["# us", "# ms", "#.# s", "# s"]);
+
+// The number of columns to reserve for each kind of reading.
+const DURATION_WIDTH: usize = 6;
+const PHI_WIDTH: usize = 4;
+const COUNT_WIDTH: usize = 2;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Timeline {
-    /// The period to draw, which may reach beyond `now`.
+    /// The start of the period to draw.
     pub start: Instant,
+    /// The length of that period, which may reach beyond `now`.
     pub over: Span,
     pub now: Instant,
     /// The longest silence that there is room for.
@@ -22,17 +36,24 @@ pub(crate) struct Timeline {
     pub arrivals: Vec<Instant>,
     /// The detector's timeout from each of these times on. Empty unless the lesson shows it.
     pub timeouts: Vec<(Instant, Span)>,
-    /// The start of each suspicion, and whether it was false.
-    pub suspicions: Vec<(Instant, bool)>,
+    pub suspicions: Vec<SuspicionStart>,
     /// The sender's state from each of these times on.
     pub states: Vec<(Instant, ProcessState)>,
     /// The faults that the lesson names.
     pub faults: Vec<(Instant, String)>,
     /// The silences at which phi reaches 1, 2 and 3. Empty unless the lesson shows phi.
     pub levels: Vec<Span>,
-    /// When the detector's clock has jumped past its timeout, with the silence that it then measured.
-    /// Like `faults`, this gives the cause away.
+    /// When the detector's clock has jumped past its timeout, with the silence that it then
+    /// measured. Empty unless the lesson shows the faults, because a jump reveals the fault.
     pub jumps: Vec<(Instant, Span)>,
+}
+
+/// The moment at which the detector began to suspect the sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SuspicionStart {
+    pub at: Instant,
+    /// Whether the sender was not down at that time.
+    pub is_false: bool,
 }
 
 /// Returns the last value that was set by `at`.
@@ -45,6 +66,7 @@ impl Timeline {
         self.arrivals.iter().rfind(|arrival| **arrival <= at).copied().unwrap_or(Instant::ZERO)
     }
 
+    /// Returns the timeout in force at `at`. Before the first known timeout, it returns that one.
     pub fn timeout(&self, at: Instant) -> Option<Span> {
         let first = self.timeouts.first().map(|(_, timeout)| *timeout);
         latest(&self.timeouts, at).or(first)
@@ -57,13 +79,14 @@ impl Timeline {
     /// Returns the time from the crash to the suspicion that it caused.
     fn noticed_after(&self) -> Option<Span> {
         let &(crashed_at, ProcessState::Down) = self.states.last()? else { return None };
-        let (suspected_at, _) = self.suspicions.iter().find(|(at, _)| *at >= crashed_at)?;
+        let suspected_at = self.suspicions.iter().find(|start| start.at >= crashed_at)?.at;
         Some(suspected_at.since(crashed_at))
     }
 
     /// Removes what the step's readings do not show.
     fn keep_only(&mut self, shows: &[Reading]) {
-        // The timeout explains when a crash was noticed, but would spoil a prediction of that.
+        // Once a crash has been noticed, show the timeout too, because it explains the delay. Any
+        // earlier, it would give away the answer to a question about that delay.
         let is_noticed = shows.contains(&Reading::Noticed) && self.noticed_after().is_some();
         if !shows.contains(&Reading::Timeout) && !is_noticed {
             self.timeouts.clear();
@@ -102,7 +125,7 @@ pub(super) fn detection(session: &Session, subject: Address) -> Option<Detection
 
 fn duration_line(id: &str, label: &str, span: Option<Span>) -> Line {
     let text = span.map(durations::span).unwrap_or_default();
-    Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), 6) }
+    Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), DURATION_WIDTH) }
 }
 
 impl HeartbeatLog {
@@ -123,7 +146,7 @@ impl HeartbeatLog {
                 if is_at_observer && node == subject =>
             {
                 let is_false = timeline.state(record.at) != ProcessState::Down;
-                timeline.suspicions.push((record.at, is_false));
+                timeline.suspicions.push(SuspicionStart { at: record.at, is_false });
             }
             EventKind::Life(state) if record.who == Some(subject) => {
                 timeline.states.push((record.at, state));
@@ -161,10 +184,13 @@ impl HeartbeatLog {
         }
 
         let last_arrival = timeline.last_arrival(now);
+        // Date a new timeout from the last heartbeat, where the silence that it limits began.
         if timeline.timeouts.last().is_none_or(|(_, timeout)| *timeout != detection.timeout) {
             timeline.timeouts.push((last_arrival, detection.timeout));
         }
 
+        // The detector measures the silence on its own clock. If that exceeds the true silence by
+        // more than the timeout, the clock has jumped. Record at most one jump for each silence.
         let has_jumped = detection.silence > now.since(last_arrival) + detection.timeout;
         let is_new_silence = timeline.jumps.last().is_none_or(|(at, _)| *at < last_arrival);
         if has_jumped && is_new_silence {
@@ -186,12 +212,13 @@ impl HeartbeatLog {
                 duration_line("noticed", "crash noticed after", timeline.noticed_after())
             }
             Reading::Phi => {
-                let phi = Line::new("phi", "phi", Cell::plain(&detection.phi), 4);
+                let phi = Line::new("phi", "phi", Cell::plain(&detection.phi), PHI_WIDTH);
                 Line { values: Values::OneOf(&["#.#", "100 or more"]), ..phi }
             }
             Reading::Mistakes => {
-                let count = timeline.suspicions.iter().filter(|(_, is_false)| *is_false).count();
-                let mistakes = Line::new("mistakes", "false suspicions", Cell::plain(count), 2);
+                let count = timeline.suspicions.iter().filter(|start| start.is_false).count();
+                let mistakes =
+                    Line::new("mistakes", "false suspicions", Cell::plain(count), COUNT_WIDTH);
                 Line { stage: (count > 0).then_some(ERROR_STAGE), ..mistakes }
             }
         };

@@ -1,4 +1,8 @@
 //! Checks a lesson's pace, and plays it to find the mistakes that reading it does not show.
+//!
+//! A *beat* is one page of a lesson. A *decision* is a beat with choices: a question (`Ask`), or a
+//! task (`Try`) whose actions may reach its goal. A *claim*, such as `n1.role = leader`, is a
+//! statement about the run that a text or a goal makes.
 
 use std::sync::Arc;
 
@@ -11,10 +15,11 @@ use super::{CourseLesson, markup};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field};
 
+/// The most words in a beat's text, or in the reply to a choice.
 const WORDS_MAX: usize = 40;
 const BEATS_WITHOUT_DECISION_MAX: usize = 4;
 const WORDS_PER_MINUTE: usize = 180;
-/// The time that a decision takes, in words.
+/// The time that a decision takes, as the number of words that could be read in that time.
 const DECISION_WORDS: usize = 30;
 
 impl CourseLesson {
@@ -42,6 +47,7 @@ fn check_pace(lesson: &CourseLesson) -> Vec<Problem> {
         problems.extend(check_length(&beat.text(), &path(place, &[Field("text")])));
 
         without_decision = if choices.is_empty() { without_decision + 1 } else { 0 };
+        // Report each stretch without a decision once, at the first beat over the limit.
         if without_decision == BEATS_WITHOUT_DECISION_MAX + 1 {
             let message = format!("this is beat {without_decision} without a decision");
             problems.push(Problem::at(&path(place, &[]), message, "an `Ask` or a `Try` before it"));
@@ -120,7 +126,8 @@ fn check_goal(goal: &str, outcomes: &[Player]) -> Option<Problem> {
     None
 }
 
-/// Checks how many of a task's actions reach its goal.
+/// Checks that some of a task's actions reach its goal, but not all. If the next beat continues the
+/// run, exactly one must, so that the beat starts from a known state.
 fn check_solutions(player: &Player, outcomes: &[Player]) -> Option<Problem> {
     let solutions =
         outcomes.iter().filter(|outcome| outcome.turn().is_latest_choice_right()).count();

@@ -1,4 +1,9 @@
-//! The text of a beat: `**terms**`, `{values}` and `[words](what they point at)`.
+//! Parses the markup in the text of a beat, which is one page of a lesson.
+//!
+//! - `**quorum**` is a *term* that the beat introduces.
+//! - `{store.queue}` is replaced with that value from the beat's picture.
+//! - `[the leader](n1.role = leader)` is a *pointer*. It highlights its words together with
+//!   something in the picture, about which it may make *claims*.
 
 use super::claim::Claim;
 use super::format::Beat;
@@ -9,13 +14,15 @@ use super::picture::Picture;
 pub(crate) struct Piece {
     pub text: String,
     pub is_term: bool,
-    /// The index of its pointer.
+    /// The index in `Phrase::pointers` of the pointer whose words these are.
     pub pointer: Option<usize>,
 }
 
+/// A parsed text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Phrase {
     pub pieces: Vec<Piece>,
+    /// The claims of each pointer, in the order of the text.
     pub pointers: Vec<Vec<Claim>>,
     /// The `{values}` that the picture lacks.
     pub missing: Vec<String>,
@@ -94,6 +101,7 @@ impl Phrase {
         phrase
     }
 
+    /// Parses a text and adds its pieces and pointers. A `[` that begins no pointer stays as text.
     fn append(&mut self, mut text: &str, picture: &Picture) {
         while let Some((before, after)) = text.split_once('[') {
             self.add(before, None, picture);
@@ -140,6 +148,7 @@ impl Phrase {
     }
 }
 
+/// Removes the markup from a text. Without a picture, each `{value}` becomes `?`.
 pub(crate) fn plain(text: &str) -> String {
     Phrase::of(text, &Picture::default()).plain()
 }

@@ -1,4 +1,19 @@
-//! Turns the records of a run into the rows of a scene: the messages and events that a cast shows.
+//! Turns the records of a run's trace into *rows*: the arrows and event notes of a lesson's
+//! picture.
+//!
+//! A step's *cast* lists what to draw, and its nodes and clients are the picture's *actors*. The
+//! actor `store` stands for the whole cluster. An `Unseen` node shows only its messages that
+//! arrive.
+//!
+//! `Messages::observe` takes each record through these stages:
+//!
+//! 1. `track` remembers what later rows need, such as when a request was first sent.
+//! 2. `read` makes a row with a label, such as `write A, again`.
+//! 3. The *filters* of the cast, as in `Messages(["vote"])`, *choose* the row if they match its
+//!    label. A `show` move in the lesson can replace the filters.
+//! 4. The row is added if both its ends are actors, and `is_shown` accepts it.
+//!
+//! A row is *new* if the *latest moves*, which are those of the current page, have caused it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +24,7 @@ use super::picture::{Actor, Row, Trouble};
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, message_label};
-use crate::lab::trace_queries::exchanges::{self, End, Exchange, Passage, What};
+use crate::lab::trace_queries::exchanges::{self, DiagramEntry, End, EntryKind, MessageRoute};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::protocols::facts::TimerPurpose;
 use crate::protocols::message_facts::MessageFacts;
@@ -25,11 +40,12 @@ const ROWS_MAX: usize = 60;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Messages {
     pub rows: Vec<Row>,
-    /// The labels that the cast could have chosen from.
+    /// Every label that a filter could have matched, for the warning about a filter that matches
+    /// none.
     pub labels: BTreeSet<String>,
-    /// The words that a `show` move has put in place of the cast's.
+    /// The filters of a `show` move, which replace those of the cast. Empty if there are none.
     pub words: Vec<String>,
-    /// The words that have chosen a message of the latest moves.
+    /// The filters that have chosen a message of the latest moves.
     pub wanted: BTreeSet<String>,
     /// When each node last received a message from one that is `Unseen`.
     last_heard: BTreeMap<Address, Instant>,
@@ -92,13 +108,15 @@ impl Filter<'_> {
     }
 
     fn matches(&self, name: &str, row: &Row, from: Address) -> bool {
+        // `name` may lack the value that the shown label has (see `label_to_choose`). So a filter
+        // of several words may also match the shown label, but only in full.
         let is_whole_label = self.words.contains(' ') && row.label == self.words;
         if !name.contains(self.words) && !is_whole_label {
             return false;
         }
 
         let Some([wanted_from, wanted_to]) = self.ends else { return true };
-        let to = if let What::Message(passage) = row.what { Some(passage.to) } else { None };
+        let to = if let EntryKind::Message(route) = row.what { Some(route.to) } else { None };
         matches_end(wanted_from, Some(from)) && matches_end(wanted_to, to)
     }
 }
@@ -116,13 +134,13 @@ fn label_to_choose(message: &MessageSummary, shown: &str) -> String {
 }
 
 /// Returns where a message was lost, if it was.
-pub(super) const fn drop_point(passage: Passage) -> Option<DropPoint> {
-    if let End::Lost(point) = passage.end { Some(point) } else { None }
+pub(super) const fn drop_point(route: MessageRoute) -> Option<DropPoint> {
+    if let End::Lost(point) = route.end { Some(point) } else { None }
 }
 
 /// Returns whether `row` is the same message as the row before it, to one more receiver.
 fn continues_broadcast(last: &Row, row: &Row) -> bool {
-    let is_delayed = |row: &Row| matches!(row.what, What::Message(passage) if passage.is_delayed);
+    let is_delayed = |row: &Row| matches!(row.what, EntryKind::Message(route) if route.is_delayed);
     let looks_alike = last.from == row.from
         && last.label == row.label
         && last.details == row.details
@@ -145,21 +163,22 @@ fn refusal_words(why: Refusal) -> String {
 }
 
 impl Messages {
-    pub fn age(&mut self) {
+    pub fn mark_rows_as_old(&mut self) {
         for row in &mut self.rows {
             row.is_new = false;
         }
         self.wanted.clear();
     }
 
-    /// Adds a note about an actor. It comes before what the actor has sent since `first`, because
-    /// the change is what made it send.
+    /// Adds a row for a changed value of an actor, such as `term 1 → 2`. The row goes before the
+    /// messages that the actor has sent since record `first`, because the change caused them.
     pub fn add_change(&mut self, change: Row, first: EventId) {
         let is_effect =
             |row: &Row| row.from == change.from && !row.to.is_empty() && row.at >= first;
         let effects = self.rows.iter().rev().take_while(|row| is_effect(row)).count();
         let index = self.rows.len() - effects;
 
+        // A change has no record of its own. Date it at `first`, but not before the row above.
         let at = self.rows[..index].last().map_or(first, |previous| previous.at.max(first));
         self.rows.insert(index, Row { at, ..change });
     }
@@ -195,7 +214,8 @@ impl Messages {
         matching
     }
 
-    /// Ends the latest arrow from one node to another short of its receiver, which has rejected it.
+    /// Ends the latest arrow short of its receiver, if that arrow is a forged message from `sender`
+    /// to `receiver`, which has rejected it.
     fn reject(&mut self, source: Source<'_>, sender: Address, receiver: Address) {
         if let Some(from) = source.actor_index(sender)
             && let Some(to) = source.actor_index(receiver)
@@ -209,7 +229,7 @@ impl Messages {
         }
     }
 
-    /// Lists the chosen messages that a rule holds back. They are still in flight.
+    /// Lists the chosen messages that a script is holding back. They are still in flight.
     pub fn held(&self, source: Source<'_>) -> Vec<Row> {
         let session = source.session;
         let mut rows = Vec::new();
@@ -219,13 +239,17 @@ impl Messages {
 
             let values = ValueNames::of_run(session);
             let label = session.arrow_label(message.sent, &message.detail, &values);
-            let passage =
-                Passage { to: message.to, end: End::Held, sent: message.sent, is_delayed: true };
+            let route = MessageRoute {
+                to: message.to,
+                end: End::Held,
+                sent: message.sent,
+                is_delayed: true,
+            };
             let mut row = Row {
                 details: label.details,
                 epoch: MessageFacts::of(&message.detail, None).epoch,
                 at: session.next_record(),
-                what: What::Message(passage),
+                what: EntryKind::Message(route),
                 ..Row::new(from, vec![(to, None)], label.text)
             };
 
@@ -238,7 +262,9 @@ impl Messages {
         rows
     }
 
-    /// Returns what a message says about the parts that the cast shows.
+    /// Returns a note that relates a message to the values that the cast shows: where a candidate's
+    /// log ends, why a vote was refused, or the ID of a write. Uses up the stored reason for a
+    /// refusal.
     fn remark(
         &mut self,
         Source { step, reader, .. }: Source<'_>,
@@ -285,13 +311,14 @@ impl Messages {
     /// Reads a record as a row, if it is a message or an event that a cast could show.
     fn read(&mut self, source: Source<'_>, record: &Record) -> Option<UnplacedRow> {
         let values = ValueNames::of_run(source.session);
-        let Exchange { at, who: origin, what, label } = match record.decision() {
+        let DiagramEntry { record: at, source: origin, kind: what, label } = match record.decision()
+        {
             Some((node, decision)) => {
                 if let DecisionKind::RefusesVote(candidate, refusal) = decision.kind {
                     self.refusals.insert((node, candidate), refusal);
                 }
                 let text = decisions::label(decision.kind).to_owned();
-                Exchange::event(record.id, node, What::Other, text)
+                DiagramEntry::event(record.id, node, EntryKind::Other, text)
             }
             None => exchanges::exchange(source.session, record, &values)?,
         };
@@ -300,20 +327,23 @@ impl Messages {
         let mut row =
             Row { details: label.details, at, what, ..Row::new(0, Vec::new(), label.text) };
         match (&record.what, what) {
+            // A timeout gets its row when the timer fires. If the node was hearing from an `Unseen`
+            // one, the row also says for how long that has been silent.
             (EventKind::Fired { timer }, _) if TimerPurpose::is_timeout(timer) => {
                 "timeout".clone_into(&mut row.label);
                 let last_heard = self.last_heard.remove(&origin);
                 row.silence = last_heard.map(|heard_at| record.at.since(heard_at));
             }
-            (_, What::Leads | What::Timeout) => return None,
+            // Any other timeout entry gets no row, and nor does the result of an election.
+            (_, EntryKind::Elected | EntryKind::Timeout) => return None,
             (
                 EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. },
-                What::Message(passage),
+                EntryKind::Message(route),
             ) => {
-                self.mark_retry(&mut row, origin, passage, detail);
+                self.mark_retry(&mut row, origin, route, detail);
                 name = label_to_choose(detail, &row.label);
-                row.short = message_label::both_names(detail, None, &values).last().cloned();
-                self.annotate_message(&mut row, source, origin, passage, detail);
+                row.short = Some(message_label::both_names(detail, None, &values).short);
+                self.annotate_message(&mut row, source, origin, route, detail);
             }
             _ => {}
         }
@@ -325,16 +355,16 @@ impl Messages {
         &mut self,
         row: &mut Row,
         from: Address,
-        passage: Passage,
+        route: MessageRoute,
         message: &MessageSummary,
     ) {
         if message.kind != &CALL {
             return;
         }
-        // The first copy can arrive last.
+        // Compare the records that sent the copies, because the first copy can arrive last.
         let serial = message.values[0];
-        let first_send = *self.first_sends.entry((from, serial)).or_insert(passage.sent);
-        if first_send != passage.sent {
+        let first_send = *self.first_sends.entry((from, serial)).or_insert(route.sent);
+        if first_send != route.sent {
             row.label.push_str(", again");
         }
     }
@@ -345,18 +375,20 @@ impl Messages {
         row: &mut Row,
         source: Source<'_>,
         from: Address,
-        passage: Passage,
+        route: MessageRoute,
         message: &MessageSummary,
     ) {
         let Source { session, step, .. } = source;
-        let cause = session.message_and_cause(passage.sent).and_then(|(_, cause)| cause);
+        let cause = session.message_and_cause(route.sent).and_then(|(_, cause)| cause);
         let facts = MessageFacts::of(message, cause);
         row.epoch = facts.epoch;
 
-        let is_forged = exchanges::forgers(session, passage.sent, passage.to).next().is_some();
+        let is_forged = exchanges::forgers(session, route.sent, route.to).next().is_some();
         row.trouble = is_forged.then_some(Trouble::Forged);
 
-        // The details end with the message's own reason, which is only of use beside a log.
+        // The details end with the reason that the message itself gives, which is only of use
+        // beside a log. If logs are shown, make it the remark, which is drawn even without the
+        // details. Otherwise remove it from the view with boxes.
         if let Some(reason) = facts.remark
             && !row.details.is_empty()
         {
@@ -367,7 +399,7 @@ impl Messages {
             }
         }
 
-        if let Some(remark) = self.remark(source, from, passage.to, message) {
+        if let Some(remark) = self.remark(source, from, route.to, message) {
             if !row.details.is_empty() {
                 row.details = format!("{}, {remark}", row.details);
             }
@@ -407,7 +439,7 @@ impl Messages {
         }
 
         row.chosen_by = self.matching_filters(source.step, &name, &row, origin);
-        if matches!(row.what, What::Message(_)) {
+        if matches!(row.what, EntryKind::Message(_)) {
             self.wanted.extend(row.chosen_by.clone());
         }
         if !row.chosen_by.is_empty() {
@@ -417,9 +449,9 @@ impl Messages {
 
         let Some(from) = source.actor_index(origin) else { return };
         row.from = from;
-        if let What::Message(passage) = row.what {
-            let Some(to) = source.actor_index(passage.to).filter(|to| *to != from) else { return };
-            row.to = vec![(to, drop_point(passage))];
+        if let EntryKind::Message(route) = row.what {
+            let Some(to) = source.actor_index(route.to).filter(|to| *to != from) else { return };
+            row.to = vec![(to, drop_point(route))];
         }
         if self.is_shown(source, &row, origin, record.id) {
             self.add(row);
@@ -435,14 +467,17 @@ impl Messages {
                 .is_some_and(|background| background.includes(source.session, id))
         };
         match row.what {
-            What::Message(passage) => {
-                let is_lost = drop_point(passage).is_some();
-                let is_unseen =
-                    source.is_unseen(passage.to) || (is_lost && source.is_unseen(origin));
-                is_chosen && !is_unseen && (is_lost || !is_background(passage.sent))
+            EntryKind::Message(route) => {
+                // Hide what the rest of the cast cannot know: any message to an `Unseen` node, and
+                // a lost one from it. Hide background traffic too, unless it is lost.
+                let is_lost = drop_point(route).is_some();
+                let is_unseen = source.is_unseen(route.to) || (is_lost && source.is_unseen(origin));
+                is_chosen && !is_unseen && (is_lost || !is_background(route.sent))
             }
             // A node's crash, pause or restart is shown without being chosen.
-            What::Life(_) if source.actors[row.from].id != "store" => !source.is_unseen(origin),
+            EntryKind::ProcessState(_) if source.actors[row.from].id != "store" => {
+                !source.is_unseen(origin)
+            }
             _ => is_chosen && !source.is_unseen(origin) && !is_background(record),
         }
     }

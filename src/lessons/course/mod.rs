@@ -1,9 +1,18 @@
-//! Lessons of format version 3, which draw what they say.
+//! Lessons of format version 3, in which each sentence comes with a picture of a real run.
 //!
-//! A step names its *cast*, and its text comes in *beats* that point at it. `runs` carries out a
-//! beat's moves on real runs, and `recorder` reads each run into a `picture`, which is plain data.
-//! `player` leads a learner through the beats. The released `Lesson` type cannot hold any of this,
-//! so `carrier` wraps a lesson in one.
+//! A lesson is a list of *steps*. A step has a *cast*, which lists the nodes, clients and charts to
+//! draw, and *beats*, the pages that the learner reads one at a time. A beat plays *moves*, such as
+//! `crash n1`, and its words can point at the cast.
+//!
+//! ```text
+//! format     the lesson as it is written in the file
+//! runs       carries out a beat's moves on simulated runs
+//! recorder   reads what the cast shows of each run
+//! picture    the result, as plain data for the TUI to draw
+//! player     leads a learner through the beats
+//! ```
+//!
+//! The public `Lesson` type cannot hold any of this, so `carrier` wraps a lesson in one.
 
 mod background;
 mod carrier;

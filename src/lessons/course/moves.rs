@@ -1,4 +1,7 @@
-//! The moves of a beat: the sentences of a script, and a few more.
+//! Parses the *moves* of a lesson: the lines in `setup` and `play` that act on the run.
+//!
+//! A move is a sentence of the script language, such as `crash n1` or `wait 100ms`, or one of the
+//! commands that only lessons have, such as `inject pause for 2s` or `until n2.role = leader`.
 
 use super::CourseLesson;
 use super::claim::Claim;
@@ -16,17 +19,21 @@ const VERBS: [&str; 7] = ["run", "inject", "heal", "switch", "count", "show", "u
 
 #[derive(Clone, Debug)]
 pub(super) enum Move {
+    /// Carries out a sentence of the script language.
     Say(Sentence),
     /// Lets the timers run, and the clients send requests by themselves.
     Run(Span),
+    /// Injects the named fault, and heals it after the given time, if any.
     Inject(String, Option<Span>),
     Heal(String),
+    /// Turns the named mechanism on or off.
     Switch(String, bool),
     /// Starts the counts and the chart again.
     Count,
-    /// Clears the arrows. From then on, these words choose the messages, if there are any.
+    /// Clears the arrows. If it lists words, only messages whose labels contain one are drawn from
+    /// then on.
     Show(Vec<String>),
-    /// Ends the move before it early.
+    /// Ends the move before it as soon as these claims hold.
     Until(Vec<Claim>),
 }
 
@@ -36,6 +43,7 @@ impl Move {
         line: &'a str,
         lesson: &CourseLesson,
     ) -> Result<(Option<&'a str>, Move), Problem> {
+        // In an `until`, a colon belongs to a claim and does not follow the name of a run.
         let (only_run, text) = match line.split_once(": ") {
             Some((run, text)) if !line.to_lowercase().starts_with("until ") => (Some(run), text),
             _ => (None, line),
@@ -71,7 +79,8 @@ impl Move {
         }
     }
 
-    /// Returns whether it is a rule for the messages of the move before it.
+    /// Returns whether it is a *rule*, which acts on the messages that the move before it causes,
+    /// for example by dropping them.
     pub fn is_rule(&self) -> bool {
         matches!(self, Move::Say(sentence) if sentence.is_rule())
     }

@@ -1,4 +1,9 @@
-//! One request of a service graph's clients: its attempts, its timeouts and the responses.
+//! Follows one request of a service graph's clients, for a lesson's sequence diagram.
+//!
+//! Each attempt and each response becomes a *row* of the diagram, between two of its *actors* (the
+//! clients and services that it shows). A retry is labelled `retry 1`, `retry 2` and so on, and a
+//! response that the client ignores ends with `too late`. Times count from the start of the
+//! request.
 
 use super::messages::drop_point;
 use super::picture::{Actor, Row};
@@ -40,7 +45,8 @@ fn actor_index(graph: &ServiceGraph, actors: &[Actor], address: Address) -> Opti
     actors.iter().position(|actor| instances(graph, &actor.id).contains(&address))
 }
 
-/// Returns whether a response reached a client that no longer waited for it, and so did nothing.
+/// Returns whether a response reached a client that no longer waited for it. It is recognised by
+/// having no effect: the next record does not name it as a cause.
 fn is_ignored(session: &Session, response: &Record) -> bool {
     let next = session.record(EventId(response.id.0 + 1));
     let had_effect =
@@ -98,7 +104,7 @@ impl OneRequest {
         }
 
         let exchange = exchanges::exchange(session, record, &ValueNames::default())?;
-        let passage = exchange.passage()?;
+        let route = exchange.passage()?;
         if is_attempt {
             self.attempts += 1;
         }
@@ -110,7 +116,7 @@ impl OneRequest {
         } else {
             exchange.label.text
         };
-        // The first attempt is the origin of the other times.
+        // The first attempt shows no time, because the other times count from it.
         let is_first_attempt = is_attempt && self.attempts == 1;
         let remark = if is_first_attempt {
             String::new()
@@ -119,8 +125,8 @@ impl OneRequest {
         };
 
         let sender = actor_index(graph, actors, from)?;
-        let receiver = actor_index(graph, actors, passage.to)?;
-        let row = Row::new(sender, vec![(receiver, drop_point(passage))], label);
-        Some(Row { remark, at: record.id, what: exchange.what, ..row })
+        let receiver = actor_index(graph, actors, route.to)?;
+        let row = Row::new(sender, vec![(receiver, drop_point(route))], label);
+        Some(Row { remark, at: record.id, what: exchange.kind, ..row })
     }
 }

@@ -1,4 +1,30 @@
-//! Reads each part of a client, a node or a whole cluster from the run.
+//! Reads the current value of each *part* that a lesson shows, such as a node's role or its disk.
+//!
+//! `Reader::lines` is the entry point. It turns each part into a `Line` with an ID, a label, a
+//! value and the number of columns to reserve for the value. `[Role, Term, Log]` of a node might
+//! give:
+//!
+//! ```text
+//! ID     label   value
+//! role           leader
+//! term   term    2
+//! log    log     A (B)
+//! ```
+//!
+//! Written values are called `A`, `B` and so on. A part belongs to a node (`node_line`), to a
+//! client (`result`), or to a *group*, which is the whole store or all clients (`group_line`).
+//! Values come from the session, or from the `Tally` if only the trace has them.
+//!
+//! Some parts are copied from a *diagram*, a protocol's own drawing of its state. A diagram's `Body`
+//! is its content, without the title and caption. Only a body that is a table, with a row for each
+//! node, supplies parts: each column becomes a line.
+//!
+//! Finally, `Part::annotate` adds two facts to each line:
+//!
+//! - `values`: every value that the line can have. This is used to reject a lesson's claim about an
+//!   impossible value, such as `n1.role != banana`, which would always hold.
+//! - `is_state`: whether a change is shown with the old value, as in `follower → leader`. A count or
+//!   a timer changes too often for that.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -14,7 +40,7 @@ use crate::lab::text::values::ValueNames;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::Signal;
 use crate::oracles::finding_facts::Request;
-use crate::protocols::common::diagram::Storage;
+use crate::protocols::common::diagram::{LoggedWrite, Storage};
 use crate::protocols::facts::TimerPurpose;
 use crate::sim::kernel::director::Clock;
 use crate::sim::{Address, FaultId, NodeSnapshot, Op, Outcome, ProcessState, WorldSnapshot};
@@ -23,35 +49,50 @@ use crate::sim::{Address, FaultId, NodeSnapshot, Op, Outcome, ProcessState, Worl
 const KEY: u64 = 1;
 /// What a part shows until it has a value.
 pub(super) const EMPTY: &str = "empty";
-/// The number of writes that `Log` shows.
+/// The number of writes that `Log` shows, and of IDs that `Ids` shows.
 const ENTRIES: usize = 3;
+
+// The number of columns to reserve for each kind of value.
 const BAR_WIDTH: usize = 10;
 const ROLE_WIDTH: usize = "candidate".len();
 const NUMBER_WIDTH: usize = 3;
-const VALUE: Values = Values::OneOf(&["@", "other value", "empty"]);
-const RESULT: Values =
+const SMALL_NUMBER_WIDTH: usize = 2;
+const WORD_WIDTH: usize = 5;
+const NODE_NAME_WIDTH: usize = "nobody".len();
+const DURATION_WIDTH: usize = 6;
+const LEASE_WIDTH: usize = 11;
+const ZONE_WIDTH: usize = 1;
+
+// Patterns for the values that a lesson may claim a part has. `@` matches a letter, and `#` a whole
+// number, so `n#, term #` matches `n2, term 3`.
+const STORED_VALUES: Values = Values::OneOf(&["@", "other value", "empty"]);
+const REQUEST_RESULTS: Values =
     Values::OneOf(&["waiting", "timed out", "ok", "rejected", "@", "other value", "empty"]);
 
+/// Reads parts from a run at one moment.
 pub(super) struct Reader<'a> {
     session: &'a Session,
     tally: &'a Tally,
+    /// The faults that the lesson has injected, with their names, oldest first.
     faults: &'a [(String, FaultId)],
-    pub scene: WorldSnapshot,
+    pub world: WorldSnapshot,
     values: ValueNames,
+    /// The body of the protocol's diagram, which is built when it is first needed.
     body: OnceCell<Option<Body>>,
 }
 
 impl Part {
-    /// Returns the values of a part that is neither a count nor a column.
-    const fn values(&self) -> Option<Values> {
+    /// Returns the values that a lesson may claim this part has. Returns `None` for a count or a
+    /// column, whose line already has them.
+    const fn possible_values(&self) -> Option<Values> {
         Some(match self {
             Part::Role => Values::Role,
             Part::Zone => Values::Zone,
             Part::Version => Values::Version,
             Part::Fault => Values::Fault,
-            Part::Memory => VALUE,
+            Part::Memory => STORED_VALUES,
             Part::Disk => Values::OneOf(&["@", "other value", "empty", "commit"]),
-            Part::Result => RESULT,
+            Part::Result => REQUEST_RESULTS,
             Part::Log => Values::ListOf(&["@", "(@)", "other value", "(other value)", "empty"]),
             Part::Vote => Values::OneOf(&["n#, term #", "none"]),
             Part::Voted => Values::OneOf(&["n#", "nobody"]),
@@ -66,7 +107,7 @@ impl Part {
         })
     }
 
-    /// Returns whether the part shows a state, as opposed to something like a count or a timer.
+    /// Returns whether the part is a state, whose changes are shown as `old → new`.
     const fn shows_state(&self) -> bool {
         matches!(
             self,
@@ -89,7 +130,7 @@ impl Part {
     /// Fills in which values a line of this part can have, and whether it shows a state.
     fn annotate(&self, line: Line) -> Line {
         let is_state = self.shows_state() && matches!(line.cell, Cell::Text(..));
-        Line { values: self.values().unwrap_or(line.values), is_state, ..line }
+        Line { values: self.possible_values().unwrap_or(line.values), is_state, ..line }
     }
 }
 
@@ -103,7 +144,7 @@ fn join_or(words: impl Iterator<Item = String>, if_empty: &str) -> String {
     words.reduce(|joined, word| format!("{joined} {word}")).unwrap_or_else(|| if_empty.to_owned())
 }
 
-/// Makes a line for each wanted column of a node's row, if the diagram is a table.
+/// Makes a line for each wanted column of a node's row. Returns no lines unless `body` is a table.
 fn column_lines(
     body: Option<&Body>,
     node: Address,
@@ -125,6 +166,11 @@ fn column_lines(
     lines
 }
 
+/// Like `column_lines`, for the columns that are not optional.
+fn required_column_lines(body: &Body, node: Address) -> Vec<Line> {
+    column_lines(Some(body), node, |column| !column.is_optional)
+}
+
 impl<'a> Reader<'a> {
     pub fn new(
         session: &'a Session,
@@ -135,33 +181,36 @@ impl<'a> Reader<'a> {
             session,
             tally,
             faults,
-            scene: session.scene(),
+            world: session.scene(),
             values: ValueNames::of_run(session),
             body: OnceCell::new(),
         }
     }
 
+    /// Returns whether the run has this node. Any client or monitor counts as present.
     pub fn has(&self, who: Address) -> bool {
-        !who.is_node() || who.index() < self.scene.nodes.len()
+        !who.is_node() || who.index() < self.world.nodes.len()
     }
 
     pub fn state(&self, who: Address) -> ProcessState {
-        if who.is_node() { self.scene.nodes[who.index()].life } else { ProcessState::Up }
+        if who.is_node() { self.world.nodes[who.index()].life } else { ProcessState::Up }
     }
 
     /// Returns whether the links between two nodes are cut in both directions.
     pub fn is_cut(&self, one: Address, other: Address) -> bool {
         let is_cut = |from, to| {
-            self.scene.links.iter().any(|link| link.cut && link.from == from && link.to == to)
+            self.world.links.iter().any(|link| link.cut && link.from == from && link.to == to)
         };
         is_cut(one, other) && is_cut(other, one)
     }
 
-    /// Returns the protocol's own diagram, which is about the node that the latest fault hit.
+    /// Returns the body of the protocol's diagram, or `None` if it has no diagram. The diagram's
+    /// subject is the node that the latest fault hit.
     pub fn body(&self) -> Option<&Body> {
         let body = self.body.get_or_init(|| {
             let subject = self.latest_fault_target();
-            Some(self.session.diagram_with_all_columns(&self.scene, subject)?.body)
+            let diagram = self.session.diagram_with_all_columns(&self.world, subject)?;
+            Some(diagram.body)
         });
         body.as_ref()
     }
@@ -183,21 +232,27 @@ impl<'a> Reader<'a> {
         Some(self.value_name(value))
     }
 
-    /// Reads the last column of the protocol's table that has this heading.
+    /// Reads the column with this heading from the protocol's diagram. If several match, takes the
+    /// last.
     fn column(&self, node: Address, heading: &str) -> Option<Line> {
         column_lines(self.body(), node, |column| column.heading == heading).pop()
     }
 
-    /// Reads the main columns of the protocol's table, or else the role, the term and the log.
-    fn main_columns(&self, node: Address) -> Vec<Line> {
-        let is_main = |column: &Column| !column.is_optional;
-        if let Some(body) = self.body() {
-            return column_lines(Some(body), node, is_main);
+    /// Reads `Part::State`: the required columns of the protocol's diagram, or a default set of
+    /// lines if the protocol has no diagram.
+    fn state_lines(&self, node: Address) -> Vec<Line> {
+        match self.body() {
+            Some(body) => required_column_lines(body, node),
+            None => self.default_state_lines(node),
         }
+    }
 
-        let Some(log) = self.session.log_diagram(&self.scene) else { return Vec::new() };
+    /// Reads a node's role, its term and the end of its log. The log entries come from the *log
+    /// diagram*, a generic table that the session builds from the logs that the nodes report.
+    fn default_state_lines(&self, node: Address) -> Vec<Line> {
+        let Some(log_diagram) = self.session.log_diagram(&self.world) else { return Vec::new() };
         let mut lines = self.lines(Some(node), &[Part::Role, Part::Term]);
-        lines.extend(column_lines(Some(&log.body), node, is_main));
+        lines.extend(required_column_lines(&log_diagram.body, node));
         lines
     }
 
@@ -208,7 +263,7 @@ impl<'a> Reader<'a> {
             timers.find(|timer| TimerPurpose::of(timer.name) == Some(TimerPurpose::Election))?;
         let now = match self.session.director().map(|director| director.clock) {
             Some(Clock::StoppedSince(since)) => since.max(timer.started),
-            _ => self.scene.now,
+            _ => self.world.now,
         };
 
         let remaining = timer.due.since(now);
@@ -231,19 +286,21 @@ impl<'a> Reader<'a> {
         Line::new("fault", "", Cell::of(Tone::Bad, name), ROLE_WIDTH)
     }
 
+    /// Reads what a node has on its disk: its commit record if the protocol keeps one, or else the
+    /// value of `KEY`.
     fn disk(&self, node: Address) -> Option<Line> {
-        let storage = self.session.storage(&self.scene, node)?;
+        let storage = self.session.storage(&self.world, node)?;
         let text = match storage.has_commit {
             Some(true) => "commit".to_owned(),
             Some(false) => EMPTY.to_owned(),
             None => self.value_name(storage.on_disk?.get(&KEY).copied()),
         };
-        Some(labelled("disk", text, 5))
+        Some(labelled("disk", text, WORD_WIDTH))
     }
 
     /// Returns a node's storage, if its protocol reports what is on the disk.
     fn storage_with_disk(&self, node: Address) -> Option<Storage> {
-        self.session.storage(&self.scene, node).filter(|storage| storage.on_disk.is_some())
+        self.session.storage(&self.world, node).filter(|storage| storage.on_disk.is_some())
     }
 
     /// Reads the vote on a node's disk, of whatever term.
@@ -258,68 +315,73 @@ impl<'a> Reader<'a> {
 
     /// Reads the vote on a node's disk, unless it is from an earlier term.
     fn current_vote(&self, node: Address) -> Option<Line> {
-        let current_term = self.scene.nodes[node.index()].glance.epoch;
+        let current_term = self.world.nodes[node.index()].glance.epoch;
         let text = match self.storage_with_disk(node)?.vote {
             Some((candidate, term)) if term >= current_term => candidate.to_string(),
             _ => "nobody".to_owned(),
         };
-        Some(Line::new("voted", "voted for", Cell::plain(text), 6))
+        Some(Line::new("voted", "voted for", Cell::plain(text), NODE_NAME_WIDTH))
     }
 
     /// Reads the last writes in a node's log. Those not known to be committed are in brackets.
     fn log(&self, node: Address) -> Option<Line> {
-        let log = self.session.storage(&self.scene, node)?.log?;
+        let log = self.session.storage(&self.world, node)?.log?;
         let newest = &log[log.len().saturating_sub(ENTRIES)..];
-        let entries = newest.iter().map(|&(value, is_committed)| {
+        let entries = newest.iter().map(|&LoggedWrite { value, is_committed }| {
             let name = self.value_name(Some(value));
             if is_committed { name } else { format!("({name})") }
         });
-        Some(labelled("log", join_or(entries, EMPTY), 5))
+        Some(labelled("log", join_or(entries, EMPTY), WORD_WIDTH))
     }
 
     fn suspects(&self, node: Address) -> Line {
         let suspicions =
             self.tally.suspicions.iter().filter(|suspicion| suspicion.observer == node);
         let suspects = suspicions.map(|suspicion| suspicion.suspect.to_string());
-        labelled("suspects", join_or(suspects, "nobody"), 6)
+        labelled("suspects", join_or(suspects, "nobody"), NODE_NAME_WIDTH)
     }
 
     fn node_line(&self, node: Address, part: &Part) -> Option<Line> {
-        let place = &self.scene.places[node.index()];
+        let place = &self.world.places[node.index()];
         match part {
             Part::Disk => self.disk(node),
             Part::Vote => self.vote(node),
             Part::Voted => self.current_vote(node),
-            Part::Zone => Some(labelled("zone", &place.zone, 1)),
+            Part::Zone => Some(labelled("zone", &place.zone, ZONE_WIDTH)),
             Part::Version => Some(labelled("version", &place.version, NUMBER_WIDTH)),
             Part::Fault => Some(self.fault(node)),
             Part::Sent => {
                 let count = self.tally.counts.sent.get(&node).unwrap_or(&0);
                 Some(labelled("sent", count, NUMBER_WIDTH))
             }
-            Part::Health => Some(labelled("check", self.health(node), 5)),
+            Part::Health => Some(labelled("check", self.health(node), WORD_WIDTH)),
             _ => self.volatile_line(node, part),
         }
     }
 
     /// Reads one of the parts that are blank while their node is down.
     fn volatile_line(&self, node: Address, part: &Part) -> Option<Line> {
-        let status = &self.scene.nodes[node.index()];
+        let status = &self.world.nodes[node.index()];
         let words = &self.session.scenario().protocol.entry().words;
         let mut line = match part {
             Part::Role => {
                 Line::new("role", "", Cell::plain(words.role(status.glance.role)), ROLE_WIDTH)
             }
-            Part::Term => Line::new("term", words.epoch, Cell::plain(status.glance.epoch), 2),
+            Part::Term => {
+                Line::new("term", words.epoch, Cell::plain(status.glance.epoch), SMALL_NUMBER_WIDTH)
+            }
             Part::Log => self.log(node)?,
-            Part::Memory => labelled("memory", self.memory(node)?, 5),
+            Part::Memory => labelled("memory", self.memory(node)?, WORD_WIDTH),
             Part::Queue => labelled("queue", status.inbox, NUMBER_WIDTH),
             Part::Timer => {
                 Line::new("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR_WIDTH)
             }
             Part::Lease => {
                 let column = self.column(node, "lease left")?;
-                Line { values: column.values, ..Line::new("lease", "lease", column.cell, 11) }
+                Line {
+                    values: column.values,
+                    ..Line::new("lease", "lease", column.cell, LEASE_WIDTH)
+                }
             }
             Part::Column(heading) => self.column(node, heading)?,
             Part::Suspects => self.suspects(node),
@@ -332,12 +394,14 @@ impl<'a> Reader<'a> {
         Some(line)
     }
 
+    /// Reads a client's latest request and its outcome, such as `write A ok`.
     fn result(&self, client: Address) -> Line {
         let Some(request) = self.tally.latest.get(&client) else {
             return Line::new("result", "", Cell::BLANK, "write A waiting".len());
         };
         let label = match request.op {
             Op::Write { value, .. } => format!("write {}", self.value_name(Some(value))),
+            // The padding makes this as wide as `write A`, so that the outcome stays in place.
             Op::Read { .. } => "read   ".to_owned(),
         };
         let text = match request.state {
@@ -362,12 +426,13 @@ impl<'a> Reader<'a> {
             times => format!("{times} times"),
         };
         let label = format!("{} applied", self.value_name(self.values.value_of(latest)));
-        Some(Line::new("applied", &label, Cell::plain(times), 5))
+        Some(Line::new("applied", &label, Cell::plain(times), WORD_WIDTH))
     }
 
-    /// Returns the ID of a write, if the store looks at IDs.
+    /// Returns the number of a write among all writes, from 1, if the store has idempotency
+    /// switched on.
     pub fn id(&self, request: Request) -> Option<usize> {
-        if !self.scene.switches.contains(&("idempotency", true)) {
+        if !self.world.switches.contains(&("idempotency", true)) {
             return None;
         }
         let index = self.tally.writes.iter().position(|write| *write == request)?;
@@ -378,20 +443,21 @@ impl<'a> Reader<'a> {
         let ids: BTreeSet<usize> =
             self.tally.applied.iter().filter_map(|applied| self.id(applied.request)).collect();
         let newest = ids.iter().skip(ids.len().saturating_sub(ENTRIES)).map(usize::to_string);
-        Line::new("ids", "IDs seen:", Cell::plain(join_or(newest, "none")), 5)
+        Line::new("ids", "IDs seen:", Cell::plain(join_or(newest, "none")), WORD_WIDTH)
     }
 
     /// Returns the latest write in a node's log.
     pub fn last_entry(&self, node: Address) -> Option<String> {
-        let log = self.session.storage(&self.scene, node)?.log?;
-        let (value, _) = log.last()?;
-        Some(self.value_name(Some(*value)))
+        let log = self.session.storage(&self.world, node)?.log?;
+        Some(self.value_name(Some(log.last()?.value)))
     }
 
     /// Lists the nodes that act as leader and have not crashed.
     fn leaders(&self) -> impl Iterator<Item = &NodeSnapshot> {
-        let nodes = self.scene.nodes.iter();
-        nodes.filter(|node| node.life != ProcessState::Down && node.glance.role.is_alone())
+        let nodes = self.world.nodes.iter();
+        nodes.filter(|node| {
+            node.life != ProcessState::Down && node.glance.role.is_leader_or_primary()
+        })
     }
 
     fn newest_leader(&self) -> Option<&NodeSnapshot> {
@@ -411,7 +477,8 @@ impl<'a> Reader<'a> {
             .count()
     }
 
-    /// Reads a part of the whole store, or of all clients.
+    /// Reads a part of the whole store, or of all clients. The store's memory and queue are those
+    /// of the leader with the highest term.
     fn group_line(&self, part: &Part) -> Option<Line> {
         let counts = &self.tally.counts;
         let line = match part {
@@ -420,26 +487,33 @@ impl<'a> Reader<'a> {
             Part::Slow => self.total(Series::Slow),
             Part::Slowest => {
                 let slowest = series::slowest(self.session, counts.since);
-                labelled("slowest", slowest.map_or_else(String::new, durations::span), 6)
+                labelled(
+                    "slowest",
+                    slowest.map_or_else(String::new, durations::span),
+                    DURATION_WIDTH,
+                )
             }
-            Part::Elections => {
-                Line::new("elections", "new leaders", Cell::plain(counts.elections), 2)
-            }
-            Part::Alarms => labelled("alarms", counts.alarms, 2),
+            Part::Elections => Line::new(
+                "elections",
+                "new leaders",
+                Cell::plain(counts.elections),
+                SMALL_NUMBER_WIDTH,
+            ),
+            Part::Alarms => labelled("alarms", counts.alarms, SMALL_NUMBER_WIDTH),
             Part::Leader => {
                 let names = self.leaders().map(|leader| leader.address.to_string());
-                labelled("leader", join_or(names, "none"), 5)
+                labelled("leader", join_or(names, "none"), WORD_WIDTH)
             }
             Part::Memory => {
                 let value = self.newest_leader().and_then(|leader| self.memory(leader.address));
-                Line::new("memory", "holds", Cell::plain(value.unwrap_or_default()), 5)
+                Line::new("memory", "holds", Cell::plain(value.unwrap_or_default()), WORD_WIDTH)
             }
             Part::Queue => {
                 let queued = self.newest_leader().map_or(0, |leader| leader.inbox);
                 labelled("queue", queued, NUMBER_WIDTH)
             }
             Part::Applied => {
-                self.applied().unwrap_or_else(|| Line::new("applied", "", Cell::BLANK, 5))
+                self.applied().unwrap_or_else(|| Line::new("applied", "", Cell::BLANK, WORD_WIDTH))
             }
             Part::Ids => self.ids(),
             Part::Count(label, property) => {
@@ -465,7 +539,7 @@ impl<'a> Reader<'a> {
         let Some(who) = who else { return Vec::from_iter(self.group_line(part)) };
         match (who, part) {
             (Address::Node(_), Part::Columns) => column_lines(self.body(), who, |_| true),
-            (Address::Node(_), Part::State) => self.main_columns(who),
+            (Address::Node(_), Part::State) => self.state_lines(who),
             (Address::Node(_), _) => Vec::from_iter(self.node_line(who, part)),
             (Address::Monitor(_), Part::Health) => self.health_lines(),
             (_, Part::Result) => vec![self.result(who)],
@@ -475,8 +549,8 @@ impl<'a> Reader<'a> {
 
     /// Lists what the monitors think of each node.
     fn health_lines(&self) -> Vec<Line> {
-        let nodes = self.scene.nodes.iter().map(|node| node.address);
-        nodes.map(|node| labelled(&node.to_string(), self.health(node), 5)).collect()
+        let nodes = self.world.nodes.iter().map(|node| node.address);
+        nodes.map(|node| labelled(&node.to_string(), self.health(node), WORD_WIDTH)).collect()
     }
 
     fn health(&self, node: Address) -> &'static str {

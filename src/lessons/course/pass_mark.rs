@@ -1,4 +1,4 @@
-//! The number of right answers that a lesson takes.
+//! The number of right answers that a learner needs to pass a lesson.
 
 use super::CourseLesson;
 use crate::lessons::tutor::Score;
@@ -15,12 +15,16 @@ impl CourseLesson {
         (two_thirds..asked).find(|&mark| chances[mark] < GUESSING_MAX).unwrap_or(asked)
     }
 
-    /// Returns, at each index, the chance of guessing at least that many answers.
+    /// Returns, at index `k`, the chance of getting at least `k` answers right by guessing. For two
+    /// questions with two options each, that is `[1.0, 0.75, 0.25]`.
     fn guessing_chances(&self) -> Vec<f64> {
         let mut at_least = vec![1.0];
         for beat in self.scored_beats() {
             let hit_chance = 1.0 / beat.choices().len() as f64;
             at_least.push(0.0);
+            // With one more question, a learner also reaches `right` by being exactly one short and
+            // then guessing it. Go downwards, so that each step reads the chances from before this
+            // question.
             for right in (1..at_least.len()).rev() {
                 let one_short = at_least[right - 1] - at_least[right];
                 at_least[right] += hit_chance * one_short;

@@ -1,17 +1,33 @@
-//! What a cast shows at one moment, as plain data.
+//! What a lesson's picture shows at one moment, as plain data for the TUI to draw.
+//!
+//! ```text
+//! Picture
+//!   Scene        one for each run
+//!     Actor      a node, a client or a service
+//!       Line     one *part* of the actor: a value such as its role
+//!     Row        a message between actors, or an event at one
+//! ```
+//!
+//! The *cast* is the list of things that the lesson asks to have drawn. The *latest moves* are the
+//! commands, such as `crash n1`, that the current page has played. A lesson's text refers to the
+//! picture by *targets* such as `n1.role`, which `Scene::value` looks up. The *chain* is the
+//! sequence of fault, error and failure, and a *gauge* is a measured value of an incident.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use super::format::{Model, View};
 use super::heartbeats::Timeline;
 use super::values::{Values, Vocabulary};
 use crate::incidents::IncidentRun;
 use crate::lab::session::diagram::{Cell, Curve};
-use crate::lab::trace_queries::exchanges::What;
-use crate::lab::trace_queries::node_states::Lasting;
+use crate::lab::trace_queries::exchanges::EntryKind;
+use crate::lab::trace_queries::node_states::LifelineState;
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lab::trace_queries::standing::Standing;
+use crate::lab::trace_queries::standing::NodeRole;
+use crate::protocols::common::diagram::SlotStatus;
 use crate::sim::{Address, EventId, ProcessState, Span};
 
 pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
@@ -41,7 +57,8 @@ pub(crate) struct Scene {
     pub actors: Vec<Actor>,
     /// `None` if the cast has no messages.
     pub rows: Option<Vec<Row>>,
-    /// The words of the cast that have chosen a message of the latest moves, whether or not it has a row.
+    /// The cast's message filters that have matched a message of the latest moves, whether or not
+    /// that message has a row.
     pub wanted: BTreeSet<String>,
     pub chart: Option<Chart>,
     pub curve: Option<Curve>,
@@ -56,7 +73,9 @@ pub(crate) struct Scene {
     pub wall: Option<String>,
     /// The name of each of the `STAGES` that has occurred.
     pub chain: Option<[Option<String>; 3]>,
+    /// The incident so far, if the cast shows one.
     pub day: Option<Day>,
+    /// The roles, zones and other names that this run can show, for checking claims.
     pub vocabulary: Arc<Vocabulary>,
 }
 
@@ -87,9 +106,11 @@ impl Day {
 
     /// Returns the reading of a gauge, with its total if it has one.
     pub(super) fn gauge(&self, name: &str) -> Option<String> {
+        // An unknown gauge has no reading.
         self.run.incident.gauges.get(name)?;
         let value = self.run.fill_template(&format!("{{{name}}}"));
         let total = self.run.fill_template(&format!("{{{name}.total}}"));
+        // A total of 0 means that the gauge has none.
         Some(if total == "0" { value } else { format!("{value} of {total}") })
     }
 }
@@ -99,7 +120,7 @@ pub(crate) struct Actor {
     pub id: String,
     pub name: String,
     pub state: ProcessState,
-    /// The state that it has left to run again during the latest moves.
+    /// `Paused` or `Down`, if it was in that state during the latest moves and is running again.
     pub was: Option<ProcessState>,
     /// Its column and row, if the step chooses them.
     pub seat: Option<(u16, u16)>,
@@ -109,10 +130,10 @@ pub(crate) struct Actor {
     pub zone: Option<String>,
     /// For a node, the first actor on its side of a partition.
     pub side: Option<usize>,
-    /// What heads a node's lifeline. Only a sequence diagram has this and `states`.
-    pub standing: Option<Standing>,
+    /// The role shown above a node's lifeline. Only a sequence diagram has this and `states`.
+    pub standing: Option<NodeRole>,
     /// A node's lasting state from each of these records on.
-    pub states: Vec<(EventId, Option<Lasting>)>,
+    pub states: Vec<(EventId, Option<LifelineState>)>,
     pub lines: Vec<Line>,
 }
 
@@ -124,29 +145,32 @@ pub(crate) struct Line {
     pub cell: Cell,
     /// The room to keep for the value, so that nothing moves when it changes.
     pub width: usize,
+    /// The values that it can ever have, for checking claims.
     pub values: Values,
     /// What a table's cell said up to 0.4.0, if that differs. A stored lesson may claim it.
     pub former_value: Option<String>,
-    /// Whether a change leaves a trace. A count or a timer changes too often for that.
+    /// Whether a change is shown with the old value, in `before`. A count or a timer changes too
+    /// often for that.
     pub is_state: bool,
     /// Its value before the latest moves, if they changed it.
     pub before: Option<String>,
-    /// The index of the stage of the chain that this value is.
+    /// The index in `STAGES`, if this value is the fault, the error or the failure.
     pub stage: Option<usize>,
 }
 
 /// A message, or without `to`, something that happened to an actor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Row {
+    /// The index of the sending actor, or of the one at which the event happened.
     pub from: usize,
     /// Each receiver, and where the message to it was lost.
     pub to: Vec<(usize, Option<DropPoint>)>,
     pub label: String,
-    /// The label for a narrow space on the stage, if there is one.
+    /// A shorter label for when space is narrow, if there is one.
     pub short: Option<String>,
     /// The id of the part that changed, or of the traffic that it stands for.
     pub part: Option<String>,
-    /// What decides a message's fate, such as `term 2`.
+    /// The fields of a message that decide how its receiver treats it, such as `term 2`.
     pub details: String,
     /// The term, view or ballot among the details.
     pub epoch: Option<u64>,
@@ -156,11 +180,11 @@ pub(crate) struct Row {
     pub stage: Option<usize>,
     /// Its record, or for a part, the last one before it was seen to have changed.
     pub at: EventId,
-    pub what: What,
+    pub what: EntryKind,
     pub trouble: Option<Trouble>,
     /// For a timeout, how long the actor had heard nothing, if the silent node is `Unseen`.
     pub silence: Option<Span>,
-    /// The words of the cast that have chosen it.
+    /// The cast's message filters that match it.
     pub chosen_by: Vec<String>,
     /// Whether it belongs to the latest moves.
     pub is_new: bool,
@@ -178,7 +202,9 @@ pub(crate) enum Trouble {
 pub(crate) struct Chart {
     /// The number of seconds over which the latest rate is measured.
     pub window: usize,
+    /// The length of the time axis.
     pub seconds: usize,
+    /// The highest rate on the vertical axis.
     pub top: u64,
     /// The name of each series, and its count in each whole second so far.
     pub series: Vec<(&'static str, Vec<u64>)>,
@@ -224,7 +250,7 @@ impl Row {
             remark: String::new(),
             stage: None,
             at: EventId(0),
-            what: What::Other,
+            what: EntryKind::Other,
             trouble: None,
             silence: None,
             chosen_by: Vec::new(),
@@ -249,17 +275,15 @@ impl Line {
         }
     }
 
+    /// Returns the value as a claim spells it. Votes and logs are given as their number.
     pub fn value(&self) -> String {
         match &self.cell {
             Cell::Text(_, text) => text.clone(),
             Cell::Remaining(percent) => format!("{percent}%"),
             Cell::Votes { have, .. } => have.to_string(),
-            Cell::Log(entries) => entries
-                .iter()
-                // `None` marks an entry that only other nodes have.
-                .filter(|(_, is_committed)| is_committed.is_some())
-                .count()
-                .to_string(),
+            Cell::Log(entries) => {
+                entries.iter().filter(|slot| slot.status != SlotStatus::Missing).count().to_string()
+            }
         }
     }
 
@@ -289,8 +313,9 @@ fn without_duplicates(texts: Vec<String>) -> Vec<String> {
 }
 
 impl Scene {
-    /// Returns the rest of `target`, unless it starts with the name of another run.
-    pub fn own<'a>(&self, target: &'a str) -> Option<&'a str> {
+    /// Returns `target` without the name of this scene's run: `n1.role` for `left/n1.role`. Returns
+    /// `None` if it names another run. A slash in a quoted text does not follow the name of a run.
+    pub fn local_id<'a>(&self, target: &'a str) -> Option<&'a str> {
         let is_quoted = target.starts_with('\'');
         match target.split_once('/') {
             Some((run, id)) if !is_quoted => (run == self.title).then_some(id),
@@ -304,7 +329,7 @@ impl Scene {
 
     /// Lists the nodes that have a mark.
     pub(super) fn marked(&self, mark: &Mark) -> String {
-        mark.nodes.iter().map(|index| &*self.actors[*index].id).collect::<Vec<_>>().join(" ")
+        mark.nodes.iter().map(|index| &*self.actors[*index].id).join(" ")
     }
 
     /// Returns what the scene shows for an id such as `n1.role`, `chart.served` or `failure`.
@@ -351,7 +376,7 @@ impl Scene {
     }
 
     /// Returns what `value` can ever return for this id, or `None` if the id has no value.
-    pub(super) fn values(&self, id: &str) -> Option<Values> {
+    pub(super) fn possible_values(&self, id: &str) -> Option<Values> {
         if self.marks.iter().any(|mark| mark.label == id) {
             return Some(Values::ListOf(&["n#"]));
         }
@@ -359,10 +384,13 @@ impl Scene {
             return Some(Values::Measure);
         }
         if STAGES.contains(&id) {
+            // The fault can be any of the lesson's faults. The error and the failure each have one
+            // name.
             let values = if id == STAGES[0] { Values::Fault } else { Values::Fixed };
             return self.chain.is_some().then_some(values);
         }
 
+        // The only remaining ID that has a value and no dot is `clock`.
         let Some((owner, part)) = id.rsplit_once('.') else {
             return self.value(id).is_some().then_some(Values::Measure);
         };
@@ -430,7 +458,7 @@ impl Picture {
         &'a self,
         target: &'a str,
     ) -> impl Iterator<Item = (&'a Scene, &'a str)> {
-        self.scenes.iter().filter_map(move |scene| Some((scene, scene.own(target)?)))
+        self.scenes.iter().filter_map(move |scene| Some((scene, scene.local_id(target)?)))
     }
 
     /// Lists the value of `target` in each run that it is about.

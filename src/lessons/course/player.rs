@@ -1,4 +1,19 @@
-//! Leads a learner through the beats of a lesson, and keeps their answers.
+//! Leads a learner through a lesson, and keeps their answers.
+//!
+//! A *beat* is one page: a sentence, a question or a task. Questions and tasks are *decisions*. A
+//! `Turn` is a beat together with its simulated runs. Consecutive beats share their runs, so to
+//! reach a beat the player goes back to the one that starts its runs, and replays the answers from
+//! there.
+//!
+//! `choose` or `skip` settles the current decision, `next` goes on, and `back` returns.
+//!
+//! An *attempt* is one pass through the lesson, in which the first answer to each question counts.
+//! After a failed attempt, there are three ways to pass:
+//!
+//! - `start_over` begins another attempt.
+//! - `retry_missed` begins another attempt that asks only the missed questions.
+//! - `record_retry` counts answers to other questions on the same lesson (see `retry`). The failed
+//!   attempt passes once the `streak` of right answers makes up for its `shortfall`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,21 +28,31 @@ use crate::lessons::meter::Meter;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::tutor::Score;
 
+/// Progress through the pages of a lesson, or through a similar sequence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct StepCount {
+    /// The number of steps reached, including the current one.
+    pub reached: usize,
+    pub total: usize,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Player {
     pub lesson: Arc<CourseLesson>,
     /// The beats so far. Never empty. They are shared, so that a copy of the player is cheap.
     turns: Vec<Arc<Turn>>,
-    /// The index of the first turn's beat. A resumed lesson plays earlier ones only if the learner goes back.
+    /// The index of the first turn's beat. A resumed lesson plays earlier beats only if the learner
+    /// goes back.
     first: usize,
-    /// Once it has stopped, the player is incomplete and must be discarded.
+    /// Reports the progress of the simulation, and lets another thread cancel it. Once it has
+    /// stopped, the player is incomplete and must be discarded.
     pub meter: Meter,
     pub progress: LessonProgress,
     attempt: u32,
     /// The first answer to each decision of this attempt, which is the one that counts.
     answers: BTreeMap<String, Answer>,
     pub is_over: bool,
-    /// Whether only the missed questions are being asked again. That is saved only at its end.
+    /// Whether `retry_missed` began this attempt. Its answers are saved only at its end.
     is_retrying: bool,
 }
 
@@ -96,6 +121,7 @@ impl Player {
     /// share its run.
     fn replay_to(&mut self, target: usize) {
         let start = self.lesson.start_of_run(target);
+        // Start the run again, unless the current beat is on the way to the target.
         if !(start..=target).contains(&self.index()) {
             self.meter.count_beats(0, target + 1 - start);
             self.begin_at(start);
@@ -114,7 +140,7 @@ impl Player {
     }
 
     /// Returns the index of the current beat among all.
-    fn index(&self) -> usize {
+    pub(crate) fn index(&self) -> usize {
         self.first + self.turns.len() - 1
     }
 
@@ -127,7 +153,8 @@ impl Player {
 
         let answers = self.progress.answers_of(attempt);
         let mut failed = Player { attempt, answers, ..self.clone() };
-        // The lesson may have had other questions then.
+        // Stay at the start if the lesson has changed since that attempt, so that the old answers
+        // now pass or leave a question unanswered.
         let has_new_question =
             failed.lesson.scored_beats().any(|beat| failed.answer_to(beat).is_none());
         if failed.passes() || has_new_question {
@@ -156,13 +183,14 @@ impl Player {
         if let Some(choice) = self.answer_to(self.beat()).and_then(|answer| answer.choice) {
             self.choose(choice);
         }
+        // If that left the decision open, play its right answer, so that the lesson can go on.
         self.skip();
 
         self.progress = progress;
         self.answers = answers;
     }
 
-    /// Like `answer_again`, and then goes on.
+    /// Like `answer_again`, and then goes to the next beat, without recording it as reached.
     fn replay_answer(&mut self) {
         self.answer_again();
         let reached = self.progress.reached;
@@ -185,12 +213,15 @@ impl Player {
 
     /// Plays on to a beat with the right answers, and returns it with its own answer played.
     pub fn solved_turn(&mut self, index: usize) -> &Turn {
+        // Jump to the start of the beat's run if the beat is before the known turns, or if its run
+        // starts later than the next beat.
         if index < self.first || self.lesson.start_of_run(index) > self.index() + 1 {
             self.begin_at(self.lesson.start_of_run(index));
         }
 
         let start = self.index();
         loop {
+            // Report progress in beats only if the beat is more than one ahead.
             if index > start + 1 {
                 self.meter.count_beats(self.index() - start, index + 1 - start);
             }
@@ -216,10 +247,11 @@ impl Player {
     }
 
     /// Returns the number of this beat, from 1, and of all.
-    pub fn position(&self) -> (usize, usize) {
-        (self.index() + 1, self.lesson.beats().count())
+    pub fn position(&self) -> StepCount {
+        StepCount { reached: self.index() + 1, total: self.lesson.beats().count() }
     }
 
+    /// Returns the place of the next beat, if there is one.
     pub fn following(&self) -> Option<Place> {
         self.lesson.beats().nth(self.index() + 1).map(|(place, _)| place)
     }
@@ -262,11 +294,14 @@ impl Player {
         !self.is_over && (self.is_open() || self.beat().is_task())
     }
 
+    /// Keeps the first answer to the current decision, and adds it to the saved progress unless
+    /// `is_retrying`.
     fn record(&mut self, answer: Answer) {
         let Some(key) = self.beat().key() else { return };
         if !self.is_retrying {
             self.progress.lesson = self.lesson.outline_hash();
-            // A wrong action is an experiment, and no reason for a review.
+            // Save a task as right even after a wrong action. That action is an experiment, and no
+            // reason to put the task up for review.
             let right = answer.right || self.beat().is_task();
             self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
         }
@@ -406,6 +441,8 @@ impl Player {
         }
     }
 
+    /// Goes to the next beat or the last page, unless the decision is still open. Unlike `next`, it
+    /// never finishes the attempt.
     fn advance(&mut self) {
         // What follows a task starts from its solution, even if another action was tried after it.
         if let Some(solution) = self.turn().latest_right_choice()
@@ -454,6 +491,8 @@ impl Player {
         Score { right, asked }
     }
 
+    /// Returns whether the attempt has reached the pass mark, or a retry has made up the
+    /// difference.
     pub fn passes(&self) -> bool {
         self.streak() >= self.shortfall()
     }

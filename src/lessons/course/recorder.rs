@@ -1,4 +1,17 @@
-//! Follows the trace of one run, and reads what a step's cast shows of it.
+//! Follows the trace of one run, and reads it into the scenes of a lesson's picture.
+//!
+//! A step's *cast* lists what to draw. A *scene* is what the cast shows of one run at one moment:
+//! *actors* (nodes, clients, services) with a `Line` for each *part* (a value such as the role),
+//! and *rows* (messages and events). *Moves* are the lesson's commands, such as `crash n1`.
+//!
+//! The caller uses a `Recorder` in this order:
+//!
+//! 1. `begin_step` when the cast changes, to clear the rows and the counts.
+//! 2. `begin_moves` before each page's moves, so that their effects stand out as new.
+//! 3. `capture` whenever the run has advanced, to get the current scene.
+//!
+//! For an incident, a `Day` is its run so far, a *place* is a box on its map, and a *gauge* is one
+//! of its measured values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,8 +32,8 @@ use crate::incidents::{self, IncidentRun};
 use crate::lab::Session;
 use crate::lab::session::diagram::{Body, Cell, NONE, Tone};
 use crate::lab::session::track_service_calls::WINDOW;
-use crate::lab::trace_queries::exchanges::What;
-use crate::lab::trace_queries::node_states::{Lasting, StateHistory};
+use crate::lab::trace_queries::exchanges::EntryKind;
+use crate::lab::trace_queries::node_states::{LifelineState, StateHistory};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Record, Span};
@@ -36,6 +49,7 @@ pub(super) struct Recorder {
     pub faults: Vec<(String, FaultId)>,
     pub messages: Messages,
     vocabulary: Arc<Vocabulary>,
+    /// The first record that has not been read yet.
     next: EventId,
     /// The first record of the latest moves.
     first_new: EventId,
@@ -45,7 +59,7 @@ pub(super) struct Recorder {
     heartbeats: HeartbeatLog,
     traffic: Traffic,
     request: OneRequest,
-    /// What each part last showed.
+    /// What each part last showed, by its target, such as `n1.role`.
     shown: BTreeMap<String, Line>,
     /// The value of each part before the latest moves.
     before: BTreeMap<String, String>,
@@ -85,6 +99,7 @@ fn read_incident(session: &Session, step: &Step) -> Option<IncidentRun> {
 
 fn gauge_line(day: &Day, label: &str, gauge: &str) -> Line {
     let text = day.gauge(gauge).unwrap_or_default();
+    // Reserve room for the widest reading, such as `12 of 12`.
     let width = match text.split_once(" of ") {
         Some((_, total)) => 2 * total.len() + " of ".len(),
         None => GAUGE_WIDTH,
@@ -164,6 +179,7 @@ fn add_partitions(reader: &Reader<'_>, actors: &mut [Actor]) {
     let nodes: Vec<Option<Address>> = actors.iter().map(Actor::node).collect();
     for (index, actor) in actors.iter_mut().enumerate() {
         let Some(node) = nodes[index] else { continue };
+        // A side is identified by the first actor that the node is not partitioned from.
         actor.side =
             nodes.iter().position(|other| other.is_some_and(|other| !reader.is_cut(node, other)));
         if let Some(Some(previous)) = nodes[..index].last() {
@@ -178,7 +194,7 @@ fn add_layout(step: &Step, reader: &Reader<'_>, actors: &mut [Actor]) {
     for actor in actors {
         actor.seat = step.seat(&actor.id);
         if has_zones && let Some(node) = actor.node() {
-            actor.zone = Some(reader.scene.places[node.index()].zone.clone());
+            actor.zone = Some(reader.world.places[node.index()].zone.clone());
         }
         if let Some(name) = step.names.get(&actor.id) {
             actor.name.clone_from(name);
@@ -189,14 +205,20 @@ fn add_layout(step: &Step, reader: &Reader<'_>, actors: &mut [Actor]) {
 /// Adds a row for each link between two places of an incident.
 fn add_links(step: &Step, scene: &mut Scene) {
     let Some(Day { run }) = &scene.day else { return };
-    let mut places = 0;
+    let mut places_before = 0;
     for member in &step.cast {
         match member {
-            Member::Place(..) => places += 1,
-            Member::Link(label, gauge) if (1..scene.actors.len()).contains(&places) => {
+            Member::Place(..) => places_before += 1,
+            // A link joins the place before it in the cast to the place after it, so it needs an
+            // actor on each side.
+            Member::Link(label, gauge) if (1..scene.actors.len()).contains(&places_before) => {
                 let is_broken = run.value(gauge, run.current_sample()) <= 0.0;
-                let to = vec![(places, is_broken.then_some(DropPoint::Link))];
-                scene.rows.get_or_insert_default().push(Row::new(places - 1, to, label.clone()));
+                let to = vec![(places_before, is_broken.then_some(DropPoint::Link))];
+                scene.rows.get_or_insert_default().push(Row::new(
+                    places_before - 1,
+                    to,
+                    label.clone(),
+                ));
             }
             _ => {}
         }
@@ -269,7 +291,8 @@ impl Recorder {
         self.tally.restart(session);
     }
 
-    /// Forgets the messages and changes so far. From now on, `words` choose the messages, if any.
+    /// Forgets the messages and changes so far. `words` replace the cast's message filters, unless
+    /// there are none.
     pub fn show(&mut self, words: Vec<String>) {
         self.begin_moves();
         self.messages.rows.clear();
@@ -284,8 +307,10 @@ impl Recorder {
         self.show(Vec::new());
     }
 
+    /// Marks the rows so far as old, and remembers each part's value, to show what the coming moves
+    /// change.
     pub fn begin_moves(&mut self) {
-        self.messages.age();
+        self.messages.mark_rows_as_old();
         self.first_new = self.next;
         let states = self.shown.iter().filter(|(_, line)| line.is_state);
         self.before = states.map(|(id, line)| (id.clone(), line.value())).collect();
@@ -307,16 +332,17 @@ impl Recorder {
             if let Some(node) = actor.node()
                 && actor.state == ProcessState::Up
             {
-                actor.was = self.history.left_since(node, self.first_new);
+                actor.was = self.history.last_stop_since(node, self.first_new);
             }
 
             for line in &mut actor.lines {
                 let id = format!("{}.{}", actor.id, line.id);
                 let Some(previous) = self.track_line(&id, line) else { continue };
 
-                let is_idle = matches!(line.cell, Cell::Text(Tone::Muted, _))
+                // A value that is greyed out, or that of a crashed node, gets no row.
+                let is_inactive = matches!(line.cell, Cell::Text(Tone::Muted, _))
                     || actor.state == ProcessState::Down;
-                if view == View::Sequence && !is_idle && previous.text() != line.text() {
+                if view == View::Sequence && !is_inactive && previous.text() != line.text() {
                     let row = Row::new(index, Vec::new(), change_label(&previous, line));
                     self.messages
                         .add_change(Row { part: Some(id), stage: line.stage, ..row }, first);
@@ -329,7 +355,8 @@ impl Recorder {
     /// Returns the line that it replaces. A blank line replaces none.
     fn track_line(&mut self, id: &str, line: &mut Line) -> Option<Line> {
         let value = line.value();
-        // A crashed node has no such value, and the one before the crash is what matters.
+        // The value is blank while its node is down. Keep the line from before the crash, so that
+        // the value after the restart is compared with that.
         if value.is_empty() {
             self.shown.entry(id.to_owned()).or_insert_with(|| line.clone());
             return None;
@@ -348,7 +375,8 @@ impl Recorder {
     fn lifeline_records(&self) -> BTreeSet<EventId> {
         let mut records = BTreeSet::from([EventId(u32::MAX)]);
         for row in &self.messages.rows {
-            let start = if let What::Message(passage) = row.what { passage.sent } else { row.at };
+            let start =
+                if let EntryKind::Message(passage) = row.what { passage.sent } else { row.at };
             for id in [start, row.at] {
                 records.insert(EventId(id.0.saturating_sub(1)));
                 records.insert(id);
@@ -361,15 +389,18 @@ impl Recorder {
     fn add_lifelines(&self, session: &Session, step: &Step, actors: &mut [Actor]) {
         let world = session.scene();
         let records = self.lifeline_records();
-        // A heading names the leader, and a bar for that would compete with those of faults.
-        let has_bar = |state: &Lasting| !matches!(state, Lasting::Leads | Lasting::StaleLeader);
+        // Draw no bar on the lifeline for being the leader. The heading already names the leader,
+        // and the bar would compete with the bars of faults.
+        let has_bar = |state: &LifelineState| {
+            !matches!(state, LifelineState::Leads | LifelineState::StaleLeader)
+        };
 
         for actor in actors {
             if step.cast.contains(&Member::Unseen(actor.id.clone())) {
                 continue;
             }
             let Ok(address) = actor.id.parse() else { continue };
-            actor.standing = session.standing_of(&world, address);
+            actor.standing = session.role_of(&world, address);
             actor.states = records
                 .iter()
                 .map(|&id| (id, self.history.lasting(address, id).filter(has_bar)))
@@ -440,8 +471,8 @@ impl Recorder {
         first
     }
 
-    /// Reads what the step's cast shows of the run now. `stored` is the incident so far, if the
-    /// session has been left behind.
+    /// Reads what the step's cast shows of the run now. `stored` is the incident so far, if it is
+    /// read from a stored run and the session is not being simulated.
     pub fn capture(
         &mut self,
         session: &Session,
@@ -453,7 +484,7 @@ impl Recorder {
         let day = stored.or_else(|| read_incident(session, step)).map(|run| Day { run });
         let reader = Reader::new(session, &self.tally, &self.faults);
         let flow = if has_services(step) { Flow::of(session) } else { None };
-        let graph = flow.map(|flow| Graph { session, scene: &reader.scene, flow });
+        let graph = flow.map(|flow| Graph { session, world: &reader.world, flow });
         let mut scene = Scene {
             title: self.title.clone(),
             actors: read_actors(session, step, &reader, day.as_ref(), graph.as_ref()),
@@ -472,7 +503,8 @@ impl Recorder {
         let held =
             if step.view == View::Sequence { self.messages.held(source) } else { Vec::new() };
 
-        // The chain's conditions may be about the traffic, so that comes first.
+        // Add the traffic between services before the chain of fault, error and failure, whose
+        // conditions may be about that traffic.
         if let Some(graph) = &graph
             && step.view == View::Boxes
         {

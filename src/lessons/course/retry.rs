@@ -1,8 +1,8 @@
-//! The second chance at a lesson of the course.
+//! The second chance for a learner who has failed a lesson of the course.
 //!
-//! The lesson has shown the answers to its own questions, so a retry asks those of the review's bank,
-//! starting with the points that were missed. It takes one right answer for each that the attempt fell
-//! short by, without a wrong one between them.
+//! The lesson has shown the answers to its own questions. So a retry takes its questions from the
+//! *bank* that `faultlab review` uses, starting with those on the points that the learner missed. A
+//! learner who fell two answers short of the pass mark must give two right answers in a row.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +13,6 @@ use super::{CourseLesson, retry_links};
 use crate::lessons::format::{self as released, LessonStep};
 use crate::lessons::tutor::shuffle_options;
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary, review_plan};
-use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 
 /// Returns whether the bank has questions on the lesson with this name.
@@ -23,6 +22,7 @@ pub(crate) fn has_questions(lesson: &str) -> bool {
 
 /// Returns the glossary's names for what these lessons put in bold.
 fn bold_terms(lessons: &[(&str, &str)]) -> BTreeSet<&'static str> {
+    // Splitting at `**` leaves the bold words at the odd positions.
     let bold_words = lessons.iter().flat_map(|(_, source)| source.split("**").skip(1).step_by(2));
     bold_words.filter_map(glossary::find).map(|term| &*term.name).collect()
 }
@@ -42,13 +42,14 @@ fn uses_any_term(step: &LessonStep, terms: &BTreeSet<&str>) -> bool {
     texts.flat_map(glossary::terms_used_in).any(|term| terms.contains(&*term.name))
 }
 
-/// Lists the bank's questions on the points that were missed: the nearest on each, then the next.
+/// Lists the bank's questions on the points that were missed: first the closest match for each
+/// missed question, then the second closest for each, and so on.
 fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
     let mut ranked = Vec::new();
     for missed in player.missed() {
         ranked.extend(retry_links::same_point(lesson, missed.beat).iter().copied().enumerate());
     }
-    ranked.order_by_key(|(rank, _)| *rank);
+    ranked.sort_by_key(|(rank, _)| *rank);
     let bank = &review_plan::bank().beats;
     ranked.iter().filter_map(|(_, name)| bank.iter().find(|step| step.name() == *name)).collect()
 }
@@ -99,7 +100,8 @@ fn shuffle_seed(progress: &LessonProgress) -> u64 {
     choices.fold(progress.retry_count() as u64, |seed, choice| mix(seed) ^ choice as u64)
 }
 
-/// Returns the next question on a failed lesson, as a lesson of one beat.
+/// Returns the next question on a failed lesson, as a lesson of one page. After the last question,
+/// it starts again with the first.
 pub(crate) fn next_question(name: &str, failed: &Player) -> Option<Player> {
     let questions = questions(name, failed);
     if questions.is_empty() {

@@ -1,4 +1,7 @@
-//! Links each scored question of the course to the questions of the review's bank on the same point.
+//! Links each scored question of the course to other questions that test the same point.
+//!
+//! Those come from the *bank* of questions that `faultlab review` uses. A learner who has failed a
+//! lesson is asked the ones that are linked to the questions they missed.
 
 use super::format::Beat;
 

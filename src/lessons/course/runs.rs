@@ -1,4 +1,15 @@
-//! Carries out moves on a step's runs, and records what they show.
+//! Carries out a lesson's *moves*, such as `crash n1` or `run 2s`, and records what they show.
+//!
+//! A step of a lesson has one run, or several *variants* side by side. `Runs::start` creates them
+//! and plays the step's setup. `Runs::play` then plays the moves of one *beat* (a page) in each
+//! run. It captures a *scene* of the step's *cast* (the things to draw) whenever the run advances,
+//! and picks a few of those scenes as the frames of an animation.
+//!
+//! A run is *directed* while the moves control its timers. Then a move lasts until no message is
+//! left to deliver. `run` and `wait` last for their given time instead.
+//!
+//! An incident may come with a *stored run*, whose measurements are read in place of simulating it.
+//! The session catches up only when a move or the cast needs more than those measurements.
 
 use std::collections::BTreeSet;
 
@@ -27,6 +38,7 @@ use crate::sim::{FaultId, Instant, Span};
 const SLICES: u64 = 200;
 /// While the clock is stopped, a move that has not come to rest after this many events is cut off.
 const EVENTS_MAX: usize = 5_000;
+/// The most frames in the animation of one beat.
 const FRAMES_MAX: usize = 14;
 
 #[derive(Clone, Debug)]
@@ -34,7 +46,7 @@ pub(super) struct Run {
     pub session: Session,
     pub recorder: Recorder,
     timed_move: Option<TimedMove>,
-    /// While the step shows only this, the session does not advance.
+    /// While this is set, time passes only in the stored run, and the session does not advance.
     stored: Option<StoredRun>,
     meter: Meter,
 }
@@ -96,12 +108,20 @@ pub(super) struct Played {
     pub problem: Option<Problem>,
 }
 
+/// A run that a learner can start.
+pub(crate) struct PlannedRun {
+    pub scenario: Scenario,
+    pub seed: u64,
+    /// The longest time for which the lesson lets its clock run.
+    pub length: Span,
+}
+
 struct Recording {
     scenes_by_run: Vec<Vec<Scene>>,
     /// The first move that failed.
     failed_move: Option<Problem>,
     /// The first move that no run needed.
-    idle_move: Option<Problem>,
+    needless_move: Option<Problem>,
 }
 
 /// Returns the scenario of one run, with the step's settings and then the variant's.
@@ -146,7 +166,7 @@ impl CourseLesson {
     }
 
     /// Lists the scenario and seed of every run that a learner can start, with how long it can get.
-    pub(crate) fn runs(&self) -> Vec<(Scenario, u64, Span)> {
+    pub(crate) fn runs(&self) -> Vec<PlannedRun> {
         let mut runs = Vec::new();
         // The steps of a chunk share the runs that its first step starts.
         for steps in self.steps.chunk_by(|_, next| next.setup.is_none()) {
@@ -162,7 +182,7 @@ impl CourseLesson {
 
             for variant in &variants {
                 if let Ok(scenario) = scenario(self, first_step, variant) {
-                    runs.push((scenario, seed, length));
+                    runs.push(PlannedRun { scenario, seed, length });
                 }
             }
         }
@@ -183,11 +203,12 @@ impl Run {
         let mut run = Run { session, recorder, timed_move: None, stored, meter: meter.clone() };
         // A service graph's clients must run from the start, for an incident to keep its times.
         if run.session.scenario().services().is_none() {
-            run.say(&Sentence::Stop);
+            run.say(&Sentence::StopClock);
         }
         run
     }
 
+    /// Carries out a sentence of the script language.
     fn say(&mut self, sentence: &Sentence) {
         self.session.apply(RunCommand::say(sentence));
     }
@@ -204,6 +225,7 @@ impl Run {
     }
 
     fn capture(&mut self, step: &Step) -> Scene {
+        // The stored run has only the incident's measurements, and only up to the incident's end.
         let is_past_end = self.stored.as_ref().is_some_and(StoredRun::is_past_end);
         let shows_only_incident = step.cast.iter().all(Member::is_of_incident);
         if is_past_end || !shows_only_incident {
@@ -229,7 +251,7 @@ impl Run {
     }
 
     /// Returns whether the run is already as the move would leave it.
-    fn is_idle(&self, next_move: &Move) -> bool {
+    fn is_needless(&self, next_move: &Move) -> bool {
         match next_move {
             Move::Switch(name, on) => self.session.scene().switches.contains(&(name.as_str(), *on)),
             Move::Heal(name) => self.injected_fault(name).is_some_and(|id| self.is_healed(id)),
@@ -237,7 +259,9 @@ impl Run {
         }
     }
 
+    /// Starts a move. `finish` then lets its effects play out.
     fn begin(&mut self, lesson: &CourseLesson, next_move: Move) -> Checked {
+        // Only these two moves can do without the session.
         if !matches!(next_move, Move::Run(_) | Move::Show(_)) {
             self.leave_stored_run();
         }
@@ -252,7 +276,7 @@ impl Run {
             }
             Move::Run(length) => {
                 if self.session.is_directed() {
-                    self.say(&Sentence::Resume);
+                    self.say(&Sentence::StartClock);
                 }
                 self.timed_move = Some(TimedMove::new(self.clock(), length));
             }
@@ -325,7 +349,7 @@ impl Run {
     fn cancel_timed_move(&mut self) {
         let cancelled = self.timed_move.take();
         if cancelled.is_some() && self.session.is_directed() {
-            self.say(&Sentence::Stop);
+            self.say(&Sentence::StopClock);
         }
     }
 
@@ -362,6 +386,8 @@ impl Run {
         if let Some(problem) = claims.iter().find_map(|claim| meaningless(claim, &picture)) {
             return Err(problem);
         }
+        // A bare target would hold at once. Only `fault`, `error` and `failure` can be waited for
+        // without a test, because they have no value until they occur.
         for claim in claims {
             if !claim.has_test() && !STAGES.contains(&&*claim.target) {
                 let message = format!("`{claim}` claims nothing");
@@ -382,7 +408,8 @@ impl Run {
         scenes: &mut Vec<Scene>,
         effective: &mut BTreeSet<usize>,
     ) -> Checked {
-        // A move is finished only when the next is known, because that may be an `until` or a rule.
+        // Finish a move only when the next line is known. That line may be an `until`, which ends
+        // the move early, or a rule, which acts on its messages, for example by dropping them.
         let mut has_unfinished_move = false;
         for (index, line) in lines.iter().enumerate() {
             let at_line = |problem: Problem| Problem { path: vec![Item(index)], ..problem };
@@ -402,9 +429,10 @@ impl Run {
             if has_unfinished_move && !next_move.is_rule() {
                 self.finish(step, &[], scenes);
             }
-            if !self.is_idle(&next_move) {
+            if !self.is_needless(&next_move) {
                 effective.insert(index);
             }
+            // A `show` only changes the picture, so it has no effects to play out.
             has_unfinished_move = !matches!(next_move, Move::Show(_));
             self.begin(lesson, next_move).map_err(at_line)?;
         }
@@ -419,8 +447,14 @@ impl Run {
     }
 
     fn check_rules_matched(&self) -> Checked {
-        let idle_rule = self.session.director().and_then(|director| director.idle_lines().next());
-        require(idle_rule.is_none(), &[], "a rule matches no message", "a message that is sent")
+        let unmatched_rule =
+            self.session.director().and_then(|director| director.idle_lines().next());
+        require(
+            unmatched_rule.is_none(),
+            &[],
+            "a rule matches no message",
+            "a message that is sent",
+        )
     }
 }
 
@@ -446,9 +480,10 @@ impl Runs {
         }
 
         let mut problem = recording.failed_move;
-        // An action with its own settings starts a run for which the setup was not written.
+        // Report a needless move only in the step's own runs. A task's action with its own settings
+        // starts a run for which the setup was not written.
         if variants == step.variants() {
-            problem = problem.or(recording.idle_move);
+            problem = problem.or(recording.needless_move);
         }
         Started { runs, problem: problem.map(|problem| problem.under(&[Field("setup")])) }
     }
@@ -476,7 +511,7 @@ impl Runs {
         path: &[PathStep],
     ) -> Played {
         let recording = self.record(lesson, step, lines);
-        let problem = recording.failed_move.or(recording.idle_move);
+        let problem = recording.failed_move.or(recording.needless_move);
         Played {
             frames: frames(step, &recording.scenes_by_run),
             problem: problem.map(|problem| problem.under(path)),
@@ -498,14 +533,14 @@ impl Runs {
             scenes_by_run.push(scenes);
         }
 
-        let first_idle = (0..lines.len()).find(|index| !effective.contains(index));
-        let idle_move =
-            first_idle.map(|index| self.idle_problem(lesson, &lines[index]).under(&[Item(index)]));
-        Recording { scenes_by_run, failed_move, idle_move }
+        let first_needless = (0..lines.len()).find(|index| !effective.contains(index));
+        let needless_move = first_needless
+            .map(|index| self.explain_needless_move(lesson, &lines[index]).under(&[Item(index)]));
+        Recording { scenes_by_run, failed_move, needless_move }
     }
 
     /// Explains why a move did nothing in any run.
-    fn idle_problem(&self, lesson: &CourseLesson, line: &str) -> Problem {
+    fn explain_needless_move(&self, lesson: &CourseLesson, line: &str) -> Problem {
         let titles = self.runs.iter().map(|run| run.recorder.title.as_str());
         let run_names: Vec<&str> = titles.filter(|title| !title.is_empty()).collect();
         if let Ok((Some(name), _)) = Move::read(line, lesson)

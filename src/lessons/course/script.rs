@@ -1,7 +1,14 @@
-//! Records a scenario's own script, with one segment for each thing that it does.
+//! Turns a scenario's script into animated pictures, from which a talk makes its slides.
 //!
-//! Pictures cost far more than the run. So the segments are listed first, and each is recorded when it is
-//! shown.
+//! - A *line* (or *cue*) is one sentence of the script, such as `crash n1`. The kernel's *director*
+//!   carries out a line without a time once the messages before it have been delivered.
+//! - A *demo* is a script of timed lines and inputs, as saved from what a user did by hand.
+//! - A *rule* is a line that acts on the messages of the line before it, such as by dropping them.
+//! - An *action* is one line with its rules, or one injected fault or changed switch.
+//! - A *segment* is the content of one slide: an action, or the visible effect of one of its rules.
+//!
+//! Pictures cost far more than the run itself. So `ScriptRun::segments` first lists the segments
+//! with few pictures, and `ScriptRun::frames` records a segment only when it is shown.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +18,11 @@ use super::picture::{Picture, Row, Scene};
 use super::recorder::Recorder;
 use super::runs;
 use crate::lab::text::fault_descriptions;
-use crate::lab::trace_queries::exchanges::What;
+use crate::lab::trace_queries::exchanges::EntryKind;
 use crate::lab::{Scenario, Session};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
-use crate::sim::script::directive::Cue;
-use crate::sim::script::{Fate, Naming, Sentence};
+use crate::sim::script::directive::ScriptLine;
+use crate::sim::script::{Interception, Naming, Sentence};
 use crate::sim::{Address, FaultId, Input, Instant, ProcessState, Span};
 
 /// More lifelines than this leave no room for labels.
@@ -24,12 +31,13 @@ const MEMBERS_MAX: usize = 7;
 const SLICES: u64 = 20;
 /// A segment that has not come to rest after this many events is no longer recorded.
 const EVENTS_MAX: usize = 2_000;
-/// Recording ends this many events after the scenario's `until`, up to which the run is known to fit.
+/// Recording ends this many events after the scenario's `until`. Only up to `until` is the run
+/// known to be of a manageable size.
 const OVERTIME_EVENTS: u64 = 200_000;
 /// The number of actions between two saved states, from which an earlier segment is recorded again.
 const CHECKPOINT_ACTIONS: usize = 16;
 
-/// What a segment is about.
+/// The script line, injected fault or changed switch that a segment shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {
     Line(Sentence),
@@ -46,18 +54,21 @@ pub(crate) struct Segment {
     pub effect: String,
     /// The index of its action, which the segments of that action's rules share.
     action: usize,
+    /// Set if the segment shows a single picture, and not an animation.
     still: Option<Still>,
 }
 
 /// A segment that only shows the last picture of its action.
 #[derive(Clone, Debug)]
 enum Still {
+    /// The picture as it is.
     Whole,
+    /// The picture with only the effect of this rule marked as new.
     EffectOf(Sentence),
 }
 
 impl Segment {
-    /// Returns a segment that stays on the end of this one.
+    /// Returns a segment that shows only the last picture of this one.
     pub fn end(&self) -> Segment {
         Segment { still: self.still.clone().or(Some(Still::Whole)), ..self.clone() }
     }
@@ -68,7 +79,7 @@ impl Segment {
 struct Action {
     subject: Subject,
     caption: String,
-    rules: Vec<Cue>,
+    rules: Vec<ScriptLine>,
     /// Empty only if the action has no rules, and nothing else was recorded.
     frames: Vec<Picture>,
 }
@@ -76,7 +87,9 @@ struct Action {
 fn named_addresses(sentence: &Sentence) -> Vec<Address> {
     match sentence {
         Sentence::Request { client, node, .. } => vec![*client, *node],
-        Sentence::Fire { who, .. } | Sentence::Crash(who) | Sentence::Restart(who) => vec![*who],
+        Sentence::Fire { owner: who, .. } | Sentence::Crash(who) | Sentence::Restart(who) => {
+            vec![*who]
+        }
         Sentence::CrashAfter { node, .. } | Sentence::Start { node, .. } => vec![*node],
         Sentence::Deliver(pattern) | Sentence::Intercept(_, pattern) => {
             [pattern.from, pattern.to].into_iter().flatten().collect()
@@ -85,10 +98,10 @@ fn named_addresses(sentence: &Sentence) -> Vec<Address> {
     }
 }
 
-/// Makes a step whose cast has the nodes and clients that the script names, and as many other nodes
-/// as fit.
+/// Makes a lesson step that draws the nodes and clients that the script names, and as many other
+/// nodes as fit.
 fn step_with_cast(scenario: &Scenario) -> Step {
-    let named = scenario.cues().flat_map(|(_, cue, _)| named_addresses(&cue.sentence));
+    let named = scenario.cues().flat_map(|line| named_addresses(&line.cue.sentence));
     let all_nodes = (1..=scenario.nodes).map(Address::Node);
     let mut addresses = BTreeSet::new();
     for address in named.chain(all_nodes) {
@@ -115,12 +128,13 @@ fn is_effect(rule: &Sentence, row: &Row, scene: &Scene) -> bool {
         wanted.is_none_or(|address| scene.actors[actor].id == address.to_string())
     };
     match rule {
-        Sentence::Intercept(Fate::Drop, pattern) => {
+        Sentence::Intercept(Interception::Drop, pattern) => {
             actor_matches(row.from, pattern.from)
                 && row.to.iter().any(|(to, loss)| loss.is_some() && actor_matches(*to, pattern.to))
         }
         Sentence::CrashAfter { node, .. } => {
-            row.what == What::Life(ProcessState::Down) && actor_matches(row.from, Some(*node))
+            row.what == EntryKind::ProcessState(ProcessState::Down)
+                && actor_matches(row.from, Some(*node))
         }
         _ => false,
     }
@@ -141,7 +155,7 @@ const fn is_start(subject: &Subject) -> bool {
 }
 
 fn subject_of(input: &Input) -> Subject {
-    if let Some(cue) = Cue::of(input) {
+    if let Some(cue) = ScriptLine::from_input(input) {
         return Subject::Line(cue.sentence);
     }
     match *input {
@@ -151,11 +165,12 @@ fn subject_of(input: &Input) -> Subject {
     }
 }
 
-/// Returns whether a line with a time is due, which takes over from the lines without one.
+/// Returns whether a line with a time is due, which takes over from the lines without one. A line
+/// that is 1 µs away counts, because playback stops `just_before` each input.
 fn is_timed_line_due(session: &Session) -> bool {
-    session
-        .next_input()
-        .is_some_and(|next| Cue::of(&next.input).is_some() && next.at.0 <= session.clock().0 + 1)
+    session.next_input().is_some_and(|next| {
+        ScriptLine::from_input(&next.input).is_some() && next.at.0 <= session.clock().0 + 1
+    })
 }
 
 fn is_untimed_line_over(session: &Session) -> bool {
@@ -163,7 +178,7 @@ fn is_untimed_line_over(session: &Session) -> bool {
 }
 
 fn is_delivery_next(session: &Session) -> bool {
-    let cue = session.next_input().and_then(|next| Cue::of(&next.input));
+    let cue = session.next_input().and_then(|next| ScriptLine::from_input(&next.input));
     cue.is_some_and(|cue| matches!(cue.sentence, Sentence::Deliver(_)))
 }
 
@@ -171,10 +186,10 @@ fn is_delivery_next(session: &Session) -> bool {
 fn acts_on(line: &Sentence, message: &Waiting, naming: Naming) -> bool {
     match line {
         Sentence::Deliver(pattern) | Sentence::Intercept(_, pattern) => {
-            pattern.matches((message.from, message.to, &message.detail), naming)
+            pattern.matches(message.from, message.to, &message.detail, naming)
         }
         Sentence::CrashAfter { node, name, .. } => {
-            message.to == *node && naming.means(name, &message.detail)
+            message.to == *node && naming.refers_to(name, &message.detail)
         }
         _ => false,
     }
@@ -193,16 +208,20 @@ fn join_captions(first: &str, second: &str) -> String {
 enum Detail {
     /// Only the effects of rules, which decide what segments there are.
     Rules,
-    /// Its end, because later pictures still have its rows.
+    /// Only its last picture, because later pictures still show its messages.
     End,
+    /// Every change, for the animation of the action that is shown.
     Motion,
 }
 
+/// A position in the playback of a script. A clone can resume from there.
 #[derive(Clone, Debug)]
 struct Cursor {
     session: Session,
     recorder: Recorder,
+    /// What to draw.
     step: Step,
+    /// The scenes of the action that is being played.
     scenes: Vec<Scene>,
     actions_played: usize,
     detail: Detail,
@@ -218,8 +237,8 @@ impl Cursor {
     fn new(scenario: &Scenario, seed: u64) -> Cursor {
         let line_times: Vec<Instant> = scenario
             .cues()
-            .filter(|(time, cue, _)| *time > Instant::ZERO && cue.sentence != Sentence::Resume)
-            .map(|(time, ..)| time)
+            .filter(|line| line.at > Instant::ZERO && line.cue.sentence != Sentence::StartClock)
+            .map(|line| line.at)
             .collect();
         let mut cursor = Cursor {
             session: Session::new(scenario.clone(), seed),
@@ -233,6 +252,7 @@ impl Cursor {
             overtime: OVERTIME_EVENTS,
         };
 
+        // A scripted scenario is shown from time zero. In any other, the demo begins in mid-run.
         if scenario.is_scripted() {
             cursor.session.advance_to(Instant::ZERO, u64::MAX);
             cursor.capture();
@@ -270,7 +290,7 @@ impl Cursor {
         Instant(self.session.scenario().until.0)
     }
 
-    /// Takes one step. Returns whether there was one, and time for it.
+    /// Simulates one event. Returns false if there is none, or if the overtime is used up.
     fn step(&mut self) -> bool {
         if self.session.clock() > self.until() {
             self.overtime = self.overtime.saturating_sub(1);
@@ -281,7 +301,7 @@ impl Cursor {
         self.session.step()
     }
 
-    /// Returns whether there was time to get to `target`.
+    /// Runs until `target`. Returns false if the overtime ran out first.
     fn run_to(&mut self, target: Instant) -> bool {
         self.session.advance_to(target.min(self.until()), u64::MAX);
 
@@ -329,7 +349,7 @@ impl Cursor {
         }
     }
 
-    fn caption(&self, cue: &Cue) -> String {
+    fn caption(&self, cue: &ScriptLine) -> String {
         self.session.scenario().script().nth(cue.line).map_or("", |line| line.caption).to_owned()
     }
 
@@ -339,7 +359,12 @@ impl Cursor {
         Some(fault_descriptions::broke(&self.session, &fault))
     }
 
-    fn finish_action(&mut self, subject: Subject, caption: String, rules: Vec<Cue>) -> Action {
+    fn finish_action(
+        &mut self,
+        subject: Subject,
+        caption: String,
+        rules: Vec<ScriptLine>,
+    ) -> Action {
         self.actions_played += 1;
         if self.detail == Detail::Rules && rules.is_empty() {
             self.recorder.skip(&self.session);
@@ -378,6 +403,7 @@ impl Cursor {
                 let caption = self.caption(line);
                 return Some(self.finish_action(subject, caption, rules.to_vec()));
             }
+            // No line has begun. Give up if the run has not advanced either.
             if self.session.position() == position_before {
                 return None;
             }
@@ -390,13 +416,16 @@ impl Cursor {
     }
 
     /// Lists the lines that the director has begun after the first `count`.
-    fn cues_begun_since(&self, count: usize) -> Vec<Cue> {
+    fn cues_begun_since(&self, count: usize) -> Vec<ScriptLine> {
         let Some(director) = self.session.director() else { return Vec::new() };
         director.begun[count..].iter().map(|(cue, _)| cue.clone()).collect()
     }
 
-    /// A demo that begins with a request leaves out the other clients' requests, apart from the
-    /// messages that the user acts on. One that begins with a fault is about those requests.
+    /// Decides which of the traffic that is already under way the demo hides as *background*.
+    ///
+    /// A demo that begins with a request hides the other clients' requests, apart from the messages
+    /// that the `next` line acts on. A demo that begins with a fault hides nothing, because it is
+    /// about the fault's effect on those requests.
     fn set_apart_from_background(&mut self, next: &Subject) {
         let Subject::Line(line) = next else { return };
         if self.actions_played == 0 && matches!(line, Sentence::Request { .. }) {
@@ -426,7 +455,9 @@ impl Cursor {
         while self.overtime > 0 {
             let next = self.session.next_input()?.clone();
             let subject = subject_of(&next.input);
-            let frees_clock = subject == Subject::Line(Sentence::Resume);
+            // The demo is over after its last timed line, once the clock runs freely or is about
+            // to.
+            let frees_clock = subject == Subject::Line(Sentence::StartClock);
             let is_demo_over =
                 next.at > last_timed_line && (frees_clock || !self.session.is_directed());
             if is_demo_over {
@@ -439,10 +470,13 @@ impl Cursor {
             }
             self.play_input(&subject);
 
-            let has_segment = !matches!(subject, Subject::Line(Sentence::Stop | Sentence::Settle));
+            // Stopping the clock and letting the messages settle get no slide of their own.
+            let has_segment =
+                !matches!(subject, Subject::Line(Sentence::StopClock | Sentence::Settle));
             if has_segment {
-                let caption =
-                    Cue::of(&next.input).map(|cue| self.caption(&cue)).unwrap_or_default();
+                let caption = ScriptLine::from_input(&next.input)
+                    .map(|cue| self.caption(&cue))
+                    .unwrap_or_default();
                 return Some(self.finish_action(subject, caption, Vec::new()));
             }
         }
@@ -539,6 +573,8 @@ impl ScriptRun {
         let nearest = (index / CHECKPOINT_ACTIONS).min(self.checkpoints.len() - 1);
         let checkpoint = &self.checkpoints[nearest];
         let on_the_way = checkpoint.actions_played..=index;
+        // Reuse the latest recording if it is of this action, or continue from it if it lies
+        // between the checkpoint and this action.
         let mut cursor = match self.latest.take() {
             Some(latest) if latest.cursor.actions_played == index + 1 => return latest,
             Some(latest) if on_the_way.contains(&latest.cursor.actions_played) => latest.cursor,

@@ -5,12 +5,14 @@ use super::format::Series;
 use super::picture::Chart;
 use crate::lab::Session;
 use crate::lab::session::request_log::AttemptEvent;
+use crate::oracles::client_harm::Period;
 use crate::sim::{CallEvent, CallFailure, EventKind, Instant, Record, Span};
 
 pub(super) const fn whole_seconds(span: Span) -> u64 {
     span.0 / 1_000_000
 }
 
+/// Returns whether a record is of a call that an open circuit breaker has stopped.
 fn is_stopped(record: &Record) -> bool {
     matches!(record.what, EventKind::Call(CallEvent::Failed { why: CallFailure::BreakerOpen, .. }))
 }
@@ -57,7 +59,8 @@ impl Series {
         }
     }
 
-    /// Lists the counts of the last whole `seconds` of a period.
+    /// Lists the count in each of the last whole `seconds` of a period, oldest first. The seconds
+    /// are counted from `start`, and the list is shorter if fewer have passed.
     pub(super) fn rates(
         self,
         session: &Session,
@@ -91,7 +94,7 @@ pub(super) fn slowest(session: &Session, since: Instant) -> Option<Span> {
 
 impl Chart {
     /// Reads the new requests, the retries and the requests served in a period of any run.
-    pub(crate) fn of_load(session: &Session, (start, end): (Instant, Instant)) -> Chart {
+    pub(crate) fn of_load(session: &Session, Period { start, end }: Period) -> Chart {
         let seconds = whole_seconds(end.since(start)).max(1) as usize;
         let period_so_far = (start, session.clock().min(end));
         let series = [Series::Requests, Series::Retries, Series::Served]
@@ -100,7 +103,7 @@ impl Chart {
         Chart { window: 1, seconds, top, series: series.into() }
     }
 
-    /// Returns the latest rate of a series, if a second has passed.
+    /// Returns the mean of the last `window` counts of a series, or `None` if it has none yet.
     pub(crate) fn latest(&self, counts: &[u64]) -> Option<u64> {
         let recent = counts.rchunks(self.window).next()?;
         Some((recent.iter().sum::<u64>() as f64 / recent.len() as f64).round() as u64)

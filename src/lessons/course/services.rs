@@ -1,4 +1,8 @@
-//! The services of a service graph as members of a cast, and the traffic between them as arrows.
+//! Shows a service graph in a lesson's picture: a box for each service, and arrows for its traffic.
+//!
+//! `Graph::actor` makes the box (an *actor*) for a service such as `api`, or for one instance such
+//! as `api.1`, with a line for each *part* (value) that the lesson asks for. `Traffic` counts the
+//! calls in the trace, and labels each arrow with their rate, as in `40/s` or `40/s, 25% fail`.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +19,10 @@ use crate::protocols::mesh::ServiceGraph;
 use crate::sim::{Address, EventKind, Instant, ProcessState, Record, Span, WorldSnapshot};
 
 const BAR_WIDTH: usize = 10;
+const RATE_WIDTH: usize = "999/s".len();
+const PERCENT_WIDTH: usize = "100%".len();
+/// At this rate or below, an arrow shows `0/s`.
+const ROUNDS_TO_ZERO: f64 = 0.5;
 const READY: &str = "ready";
 const REMOVED: &str = "removed";
 
@@ -42,7 +50,8 @@ pub(super) fn names(graph: &ServiceGraph) -> Vec<String> {
     service_names.chain(instance_names).collect()
 }
 
-/// Gives each instance and each group of clients an index of its own.
+/// Gives each instance and each group of clients an index of its own. Both are numbered from 0, so
+/// instances take the odd indices and clients the even ones.
 fn meter_index(address: Address) -> usize {
     2 * address.index() + usize::from(address.is_node())
 }
@@ -56,12 +65,12 @@ fn measure_line(label: &str, cell: Cell, width: usize) -> Line {
 }
 
 fn served_line(requests: &CallStats) -> Line {
-    measure_line("served", Cell::plain(rate(requests, requests.counts.succeeded)), 5)
+    measure_line("served", Cell::plain(rate(requests, requests.counts.succeeded)), RATE_WIDTH)
 }
 
 fn failed_line(requests: &CallStats) -> Line {
     let percent = requests.counts.failed_percent().unwrap_or(0.0);
-    let line = measure_line("failed", Cell::plain(format!("{percent:.0}%")), 4);
+    let line = measure_line("failed", Cell::plain(format!("{percent:.0}%")), PERCENT_WIDTH);
     Line { stage: (percent > 0.0).then_some(FAILURE_STAGE), ..line }
 }
 
@@ -73,22 +82,23 @@ fn links(callers: &[Address], callees: &[Address]) -> impl Iterator<Item = (Addr
 /// The state of a service graph at one moment.
 pub(super) struct Graph<'a> {
     pub session: &'a Session,
-    pub scene: &'a WorldSnapshot,
+    pub world: &'a WorldSnapshot,
     pub flow: Flow,
 }
 
 impl Graph<'_> {
     /// Shows how full the instances' queues are in total, in numbers and as a bar.
-    fn queue_lines(&self, members: &[Address]) -> Vec<Line> {
+    fn queue_lines(&self, addresses: &[Address]) -> Vec<Line> {
         let mut queued = 0;
         let mut capacity = 0;
-        for utilisation in members.iter().filter_map(|member| self.session.pressure(*member)) {
+        for utilisation in addresses.iter().filter_map(|member| self.session.pressure(*member)) {
             let (member_queued, member_capacity) = utilisation.queue;
             queued += member_queued;
             capacity += member_capacity;
         }
 
         let text = format!("{queued} of {capacity}");
+        // Reserve room for a full queue, such as `20 of 20`.
         let width = 2 * capacity.to_string().len() + " of ".len();
         let percent = (100 * queued).div_ceil(capacity.max(1)).min(100);
         vec![
@@ -98,40 +108,43 @@ impl Graph<'_> {
     }
 
     /// Shows whether health checks have taken all of these instances out of rotation.
-    fn health_line(&self, members: &[Address], service: usize) -> Line {
-        let removed = out_of_rotation(self.session, self.scene, &self.flow, service);
-        let cell = if members.iter().all(|member| removed.contains(member)) {
+    fn health_line(&self, addresses: &[Address], service: usize) -> Line {
+        let removed = out_of_rotation(self.session, self.world, &self.flow, service);
+        let cell = if addresses.iter().all(|member| removed.contains(member)) {
             Cell::of(Tone::Bad, REMOVED)
         } else {
             Cell::of(Tone::Plain, READY)
         };
-        Line { values: Values::OneOf(&[READY, REMOVED]), ..Line::new("check", "", cell, 7) }
+        Line {
+            values: Values::OneOf(&[READY, REMOVED]),
+            ..Line::new("check", "", cell, REMOVED.len())
+        }
     }
 
-    fn lines(&self, members: &[Address], part: &Part) -> Option<Vec<Line>> {
-        let service = self.flow.part(*members.first()?)?;
-        // Only a group of clients has requests.
+    fn lines(&self, addresses: &[Address], part: &Part) -> Option<Vec<Line>> {
+        let service = self.flow.part(*addresses.first()?)?;
+        // Only a group of clients has requests, and only a service has a queue and a health check.
         match (part, self.flow.requests.get(&service)) {
             (Part::Served, Some(requests)) => Some(vec![served_line(requests)]),
             (Part::Failed, Some(requests)) => Some(vec![failed_line(requests)]),
-            (Part::Queue, None) => Some(self.queue_lines(members)),
-            (Part::Health, None) => Some(vec![self.health_line(members, service)]),
+            (Part::Queue, None) => Some(self.queue_lines(addresses)),
+            (Part::Health, None) => Some(vec![self.health_line(addresses, service)]),
             _ => None,
         }
     }
 
     /// Returns the state of these instances, if they are all in the same one.
-    fn common_state(&self, members: &[Address]) -> Option<ProcessState> {
-        let nodes = members.iter().filter(|member| member.is_node());
-        let mut states = nodes.map(|node| self.scene.nodes[node.index()].life);
+    fn common_state(&self, addresses: &[Address]) -> Option<ProcessState> {
+        let nodes = addresses.iter().filter(|member| member.is_node());
+        let mut states = nodes.map(|node| self.world.nodes[node.index()].life);
         let first = states.next()?;
         states.all(|state| state == first).then_some(first)
     }
 
     pub fn actor(&self, name: &str, parts: &[Part]) -> Actor {
-        let members = instances(&self.flow.layout, name);
-        let lines = parts.iter().filter_map(|part| self.lines(&members, part)).flatten();
-        let state = self.common_state(&members).unwrap_or(ProcessState::Up);
+        let addresses = instances(&self.flow.layout, name);
+        let lines = parts.iter().filter_map(|part| self.lines(&addresses, part)).flatten();
+        let state = self.common_state(&addresses).unwrap_or(ProcessState::Up);
         Actor { state, ..Actor::new(name, lines.collect()) }
     }
 }
@@ -163,7 +176,8 @@ impl Traffic {
         total
     }
 
-    /// Returns where the last link lost its latest message, if every link lost its latest one.
+    /// Returns where to draw the arrow as lost, if every link between these instances lost its
+    /// latest message. The last link decides the place.
     fn loss(&self, callers: &[Address], callees: &[Address]) -> Option<DropPoint> {
         let losses = links(callers, callees).map(|link| self.lossy.get(&link).copied());
         losses.reduce(Option::and).flatten()
@@ -174,7 +188,8 @@ impl Traffic {
         let layout = &graph.flow.layout;
         let callers = instances(layout, &actors[from].id);
         let callees = instances(layout, &actors[to].id);
-        layout.dependency(*callers.first()?, *callees.first()?)?;
+        // There is no arrow without a dependency.
+        layout.caller_and_dependency(*callers.first()?, *callees.first()?)?;
 
         let calls = self.total_calls(&callers, &callees, graph.session.clock());
         let call_rate = rate(&calls, calls.counts.sent);
@@ -185,8 +200,10 @@ impl Traffic {
             ..Row::new(from, vec![(to, loss)], call_rate)
         };
 
-        // An attempt that found no instance counts as a failure of the first, but was never sent.
-        let is_failing = calls.counts.is_failing() && calls.per_second(calls.counts.sent) > 0.5;
+        // Show failures only on an arrow that carries traffic. An attempt that found no instance
+        // counts as a failed call to the service's first instance, although it was never sent.
+        let is_failing =
+            calls.counts.is_failing() && calls.per_second(calls.counts.sent) > ROUNDS_TO_ZERO;
         if is_failing && let Some(percent) = calls.counts.failed_percent() {
             arrow.label = format!("{}, {percent:.0}% fail", arrow.label);
             arrow.trouble = Some(Trouble::Failing);

@@ -56,6 +56,7 @@ pub(super) struct Tally {
     /// The clients' writes, in the order in which they began.
     pub writes: Vec<Request>,
     pub suspicions: BTreeSet<Suspicion>,
+    /// The nodes that a monitor last judged to be unhealthy.
     pub unhealthy: BTreeSet<Address>,
     /// The node that was elected last.
     pub leader: Option<Address>,
@@ -64,6 +65,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
+    /// Resets the `counts`, and keeps everything else.
     pub fn restart(&mut self, session: &Session) {
         self.counts = Counts {
             since: session.clock(),
@@ -86,20 +88,24 @@ impl Tally {
             EventKind::Noted(ProtocolEvent::Trusts(suspect)) => {
                 self.suspicions.remove(&Suspicion { observer: who, suspect });
             }
+            // A node forgets its suspicions when it crashes.
             EventKind::Life(ProcessState::Down) => {
                 self.suspicions.retain(|suspicion| suspicion.observer != who);
             }
+            // A node has become the leader or the primary.
             EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
                 self.leader = Some(who);
                 self.counts.elections += 1;
             }
+            // Count a request only at the leader, so that its replicas do not count as repeats.
             EventKind::Noted(ProtocolEvent::Decided { entry, .. }) if self.leader == Some(who) => {
                 if let Some(request) = CallId::of_key(entry.value) {
                     self.applied.push(Applied { request, cause });
                 }
             }
             _ => {
-                // A duplicate is decided like any other request, but then it is not executed.
+                // A duplicate is decided like any other request, so the arm above has added it to
+                // `applied`. Remove it again when the leader reports that it did not execute it.
                 if let Some((_, decision)) = record.decision()
                     && decision.kind == DecisionKind::IgnoresDuplicate
                 {

@@ -1,4 +1,7 @@
-//! Rows and columns of the measured tolerance table as members of a cast.
+//! Shows a part of the measured tolerance table (`faultlab tolerance`) in a lesson's picture.
+//!
+//! Each protocol is a row, which the picture holds as an `Actor`. Each failure class is a column,
+//! which is a `Line` of that actor with a verdict such as `unsafe`.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +10,7 @@ use super::values::Values;
 use crate::experiments::tolerance::{Strength, Verdict, classes, protocols, row};
 use crate::lab::session::diagram::{Cell, Tone};
 
+/// The word for each verdict, which is all that a lesson can claim about a cell.
 const WORDS: [&str; Verdict::ALL.len()] = {
     let mut words = [""; Verdict::ALL.len()];
     let mut index = 0;
@@ -18,6 +22,9 @@ const WORDS: [&str; Verdict::ALL.len()] = {
 };
 
 /// Makes the row of a protocol, with a verdict against each of the failure classes.
+///
+/// `assumes` is the lesson's note on the protocol's failure model, and may be empty. `is_beyond`
+/// chooses the results for one fault more than the protocol's bound. `names` renames columns.
 pub(super) fn actor(
     protocol: &str,
     assumes: &str,
@@ -48,6 +55,8 @@ fn verdict_line(
 ) -> Option<Line> {
     let class = classes().find(|class| class.name == class_name)?;
     let verdict = row(protocol, strength).find(|cell| cell.class == class_name)?.verdict;
+    // Colour a loss of availability as the lessons colour an error, and a loss of safety as they
+    // colour a failure.
     let (tone, stage) = match verdict {
         Verdict::Tolerated => (Tone::Good, None),
         Verdict::Degraded => (Tone::Plain, None),

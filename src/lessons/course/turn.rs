@@ -1,4 +1,9 @@
-//! One beat as the learner has played it: its runs, its frames and the choices made so far.
+//! A *turn* is one beat (a page of a lesson) as the learner has played it.
+//!
+//! `Turn::new` plays the beat's opening *moves*, such as `crash n1`, on the simulated runs. If the
+//! beat is a question or a task, `Turn::play` then plays the moves of a choice on a copy of those
+//! runs, so that each choice starts from the same state. The `Meter` reports the simulation's
+//! progress.
 
 use super::CourseLesson;
 use super::claim::Claim;
@@ -17,9 +22,10 @@ pub(crate) struct Turn {
     before: Runs,
     /// The runs as the latest choice has left them.
     after: Runs,
-    /// The motion of the latest moves. Never empty.
+    /// The animation of the latest moves. Never empty.
     pub frames: Vec<Picture>,
-    /// The picture that the beat's own text is about.
+    /// The picture after the opening moves, which the beat's own text is about. No choice changes
+    /// it.
     pub subject: Picture,
     /// The options or actions that were chosen, oldest first.
     pub chosen: Vec<Chosen>,
@@ -179,6 +185,7 @@ impl Turn {
         self.before.runs.iter().chain(&self.after.runs)
     }
 
+    /// Returns the picture after the latest moves, including those of a choice.
     pub fn picture(&self) -> &Picture {
         &self.frames[self.frames.len() - 1]
     }

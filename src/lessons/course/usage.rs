@@ -1,4 +1,13 @@
-//! Finds the members, parts and names of a lesson that no run of it ever shows.
+//! Finds what a lesson asks to have drawn, but none of its runs ever shows.
+//!
+//! A step's *cast* lists what to draw. Each item is a *member*, such as a node, and has *parts*,
+//! such as its role. A step can also have a *chain* (the fault, the error and the failure), *marks*
+//! (labels on nodes that meet a condition), *seats* (positions of boxes) and *names* (labels to
+//! show for IDs).
+//!
+//! Whether these refer to anything is known only after playing. So `Usage::observe` is called for
+//! each *beat* (page) with the outcome of every choice, and collects what each step showed in a
+//! `Seen`. Then `errors`, `warnings` and `misplaced_pointers` compare the lesson with that.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -37,6 +46,7 @@ struct Seen {
     actors: BTreeSet<String>,
     /// The ids of the actors' parts.
     parts: BTreeSet<String>,
+    /// The column headings of the protocol's table.
     headings: BTreeSet<String>,
     properties: BTreeSet<&'static str>,
     has_curve: bool,
@@ -50,6 +60,7 @@ struct Seen {
 /// The result of checking something against one picture or one run.
 #[derive(Clone, Debug)]
 struct Check<T> {
+    /// The conditions or the address that was checked.
     subject: T,
     result: Checked,
 }
@@ -74,15 +85,19 @@ impl StepGroup<'_> {
 pub(crate) struct Usage {
     lesson: Arc<CourseLesson>,
     steps: Vec<Seen>,
+    /// The label of every message and event in the runs.
     labels: BTreeSet<String>,
-    /// What the texts may not mean as it is shown.
+    /// Warnings about the texts, such as a malformed pointer or a claim that cannot fail.
     doubtful: Vec<Problem>,
+    /// The pointers, such as `[leader](n1)`, in the labels of choices, which are shown as plain
+    /// text.
     pointing_choices: Vec<Problem>,
 }
 
 impl Member {
-    /// Returns whether 0.4.0 had this member. Its `check` let one pass that showed nothing.
-    const fn is_old(&self) -> bool {
+    /// Returns whether release 0.4.0 had this member. Its `check` command accepted a member that
+    /// showed nothing, so a problem with one of these is only a warning.
+    const fn existed_in_0_4(&self) -> bool {
         !matches!(
             self,
             Member::Services(..)
@@ -160,6 +175,7 @@ fn check_owner(member: &Member, part: &Part) -> Checked {
     match member {
         Member::Client(id, _) => {
             let is_monitor = matches!(id.parse(), Ok(Address::Monitor(_)));
+            // A monitor may have `Health`, and like any client it may have `Result`.
             if is_monitor && *part != Part::Result {
                 require_part(*part == Part::Health, "a monitor", "`Health`")
             } else {
@@ -183,7 +199,7 @@ fn check_owner(member: &Member, part: &Part) -> Checked {
 }
 
 /// Checks that a member can be drawn, given the rest of its cast and its place there.
-fn check_place(cast: &[Member], index: usize) -> Checked {
+fn check_position(cast: &[Member], index: usize) -> Checked {
     let member = &cast[index];
     let before = &cast[..index];
     let after = &cast[index + 1..];
@@ -399,17 +415,17 @@ impl Usage {
     /// Plays a whole lesson.
     pub fn of(lesson: Arc<CourseLesson>) -> Usage {
         let mut usage = Usage::new(lesson.clone());
-        Player::visit_all(lesson, &mut |open, outcomes| usage.observe(open, outcomes));
+        Player::visit_all(lesson, &mut |player, outcomes| usage.observe(player, outcomes));
         usage
     }
 
     /// Takes in a beat and the outcomes of its choices.
-    pub fn observe(&mut self, open: &Player, outcomes: &[Player]) {
-        self.check_texts(open, outcomes);
+    pub fn observe(&mut self, player: &Player, outcomes: &[Player]) {
+        self.check_texts(player, outcomes);
 
-        let step = open.step();
-        let seen = &mut self.steps[open.turn().place.step];
-        for turn in [open].into_iter().chain(outcomes).map(Player::turn) {
+        let step = player.step();
+        let seen = &mut self.steps[player.turn().place.step];
+        for turn in [player].into_iter().chain(outcomes).map(Player::turn) {
             seen.add_pictures(step, turn);
             for run in turn.runs() {
                 seen.add_run(step, run);
@@ -419,27 +435,27 @@ impl Usage {
     }
 
     /// Looks for doubtful claims in a beat's replies and text, and for pointers in its choices.
-    fn check_texts(&mut self, open: &Player, outcomes: &[Player]) {
-        let turn = open.turn();
+    fn check_texts(&mut self, player: &Player, outcomes: &[Player]) {
+        let turn = player.turn();
         let mut problems = Vec::new();
         for outcome in outcomes {
             if let Some(Reply { phrase: reply, .. }) = outcome.reply() {
                 problems.extend(doubtful(&reply, outcome.turn().picture()));
             }
         }
-        problems.extend(doubtful(&open.text(), turn.picture()));
+        problems.extend(doubtful(&player.text(), turn.picture()));
         let beat_path = path(turn.place, &[]);
         self.doubtful.extend(problems.into_iter().map(|problem| problem.under(&beat_path)));
 
-        let beat = open.beat();
+        let beat = player.beat();
         for (index, ChoiceTexts { label: choice, .. }) in beat.choices().into_iter().enumerate() {
             let choice_path = path(turn.place, &beat.choice_path(index));
             self.pointing_choices.extend(misplaced_pointer(choice, turn.picture(), &choice_path));
         }
     }
 
-    /// Groups the consecutive steps that `share` something. A slide inherits the cast and the names
-    /// of the one before it.
+    /// Groups the consecutive steps that `share` something. In a talk, a slide inherits the cast
+    /// and the names of the one before it, so it is enough for one step of a group to show them.
     fn step_groups(&self, share: fn(&Step, &Step) -> bool) -> Vec<StepGroup<'_>> {
         let mut groups = Vec::new();
         let mut first_index = 0;
@@ -453,7 +469,7 @@ impl Usage {
     }
 
     /// Lists the members that show nothing, among those for which `is_included` holds.
-    fn idle_members(&self, is_included: fn(&Member) -> bool) -> Vec<Problem> {
+    fn member_problems(&self, is_included: fn(&Member) -> bool) -> Vec<Problem> {
         let mut problems = Vec::new();
         for group in self.step_groups(|a, b| a.cast == b.cast) {
             let cast = &group.first_step.cast;
@@ -462,7 +478,7 @@ impl Usage {
                     continue;
                 }
                 if let Err(problem) =
-                    check_place(cast, index).and_then(|()| group.seen.check(member))
+                    check_position(cast, index).and_then(|()| group.seen.check(member))
                 {
                     problems.push(problem.under(&group.item_path("cast", index)));
                 }
@@ -473,7 +489,7 @@ impl Usage {
 
     /// Lists the names that refer to nothing in the cast or in the run.
     pub fn errors(&self) -> Vec<Problem> {
-        let mut problems = self.idle_members(|member| !member.is_old());
+        let mut problems = self.member_problems(|member| !member.existed_in_0_4());
 
         for group in self.step_groups(|a, b| a.chain == b.chain) {
             for (index, (_, conditions)) in group.first_step.chain.iter().enumerate() {
@@ -524,7 +540,7 @@ impl Usage {
     pub fn warnings(&self) -> Vec<Problem> {
         [
             self.doubtful.clone(),
-            self.idle_members(Member::is_old),
+            self.member_problems(Member::existed_in_0_4),
             self.unused_names(),
             self.cast_warnings(),
             self.move_warnings(),
@@ -571,7 +587,8 @@ impl Usage {
         problems
     }
 
-    /// Lists the pointers in a lesson's plain texts. In a talk, the answers of a poll can point.
+    /// Lists the pointers in texts that a lesson shows as they are written. This is separate from
+    /// `warnings`, because in a talk the answers of a poll can point.
     pub fn misplaced_pointers(&self) -> Vec<Problem> {
         let lesson = &self.lesson;
         let plain_texts = [

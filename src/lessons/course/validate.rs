@@ -1,9 +1,16 @@
-//! The mistakes in a lesson that reading it shows. `lint` finds those that only playing it does.
+//! Finds the mistakes in a lesson that reading it shows. `lint` finds those that only playing it
+//! does.
+//!
+//! `CourseLesson::prepare`, at the end of the file, is the entry point, and stops at the first
+//! mistake. A lesson has *steps*. Each has a *cast* of *members* to draw, and *beats* (pages) that
+//! play *moves* such as `crash n1`. An error carries the path of its field in the file: a check
+//! gives the path within its own argument, and each caller puts its own part in front with `under`.
 
 use std::collections::BTreeSet;
 
 use super::format::{Beat, Member, Part, Place, Step, path};
 use super::moves::Move;
+use super::picture::STAGES;
 use super::{CourseLesson, runs, services};
 use crate::english;
 use crate::experiments::tolerance::{classes, protocols};
@@ -22,15 +29,17 @@ use crate::sim::Address;
 type Checked = Result<(), Problem>;
 
 const BEATS_MAX: usize = 100;
-/// Each has a number key.
+/// The most exercises and textbook moments on the last page, where each has a number key.
 const OFFERS_MAX: usize = 9;
 const RUNS_MAX: usize = 3;
+/// The most rows, and the most columns, in a step's grid of boxes.
 const SEATS_MAX: usize = 16;
-/// Each has a look of its own.
+/// The most `Mark` labels in a cast, since each needs a look of its own.
 const MARKS_MAX: usize = 2;
 const NODES_MAX: u16 = 16;
 
-/// Puts a named scenario in place, and checks it. `outer` is the path of what has the field.
+/// Replaces the name of a scenario with the scenario itself, and checks it. `outer` is the path of
+/// the item that has the field `scenario`.
 fn resolve(scenario: Option<&mut ScenarioRef>, outer: &[PathStep]) -> Checked {
     let Some(scenario) = scenario else { return Ok(()) };
     let path = [outer, &[Field("scenario"), Item(0)]].concat();
@@ -208,7 +217,8 @@ fn check_counts(step: &Step) -> Checked {
 
     let message = format!("this chain has {}", english::count(step.chain.len(), "link"));
     let expected = "a fault, an error and a failure";
-    require(matches!(step.chain.len(), 0 | 3), &[Field("chain")], message, expected)
+    let is_absent_or_complete = step.chain.is_empty() || step.chain.len() == STAGES.len();
+    require(is_absent_or_complete, &[Field("chain")], message, expected)
 }
 
 /// Checks the moves that are written at `path`.
@@ -264,6 +274,7 @@ fn check_beat(
 fn check_step(lesson: &CourseLesson, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
     check_counts(step)?;
 
+    // The first step, which has no scenarios before it, starts runs even without a `setup`.
     let starts_runs = step.setup.is_some() || scenarios.is_empty();
     let configures_runs = step.scenario.is_some()
         || step.seed.is_some()

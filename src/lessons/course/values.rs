@@ -1,4 +1,9 @@
-//! The values that a part can ever have. A comparison with any other tests nothing.
+//! The values that a *part* of a lesson's picture, such as a node's role, can ever have.
+//!
+//! A claim such as `n1.role != banana` always holds, and so tests nothing. To catch this, each part
+//! declares its `Values`, mostly as *forms*: patterns such as `n#, term #`, which fits
+//! `n2, term 3`. `Range` combines that declaration with one run, and answers whether a value is
+//! possible.
 
 use super::claim::number;
 use crate::lab::Session;
@@ -7,7 +12,8 @@ use crate::lab::scenario::build_simulation::locations_and_versions;
 use crate::lab::session::diagram::NONE;
 use crate::sim::{Address, Span};
 
-/// In a form, `#` is a whole number, `@` is a letter, and `$` is any name of a value.
+/// In a form, `#` is a whole number, `@` is a letter, and `$` is any name of a written value. Any
+/// other character stands for itself.
 type Forms = &'static [&'static str];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,7 +82,12 @@ fn strip_letter(text: &str) -> Option<&str> {
     text.strip_prefix(|c: char| c.is_ascii_uppercase() || c == '?')
 }
 
-/// Strips a letter or a numbered name, with any marks after it, or else the word `deleted`.
+/// Strips the name of a written value, as `docs/lab.md` lists them:
+///
+/// - a letter (`A`) or a request's number (`5b`),
+/// - a load spike's write (`+5`), a monitor's (`test5`), or a corrupted value (`~zik0zj`),
+/// - any of those with `*` or `^` after it, for a forgery,
+/// - or the word `deleted`.
 fn strip_value_name(text: &str) -> Option<&str> {
     let after_name = if let Some(after_letter) = strip_letter(text) {
         after_letter
@@ -88,6 +99,7 @@ fn strip_value_name(text: &str) -> Option<&str> {
     Some(after_name.trim_start_matches(['*', '^']))
 }
 
+/// Returns whether a text has one of the forms, or is the dash that any cell shows without a value.
 fn fits(forms: Forms, text: &str) -> bool {
     text == NONE || forms.iter().any(|form| strip_form(form, text) == Some(""))
 }
@@ -101,8 +113,9 @@ fn fits_list(forms: Forms, mut text: &str) -> bool {
     true
 }
 
-/// Returns the total or the percent sign after a measure. Other units change with its size.
-fn scale(measure: &str) -> &str {
+/// Returns the end of a measure that never changes: ` of 12` for `3 of 12`, or `%` for `40%`. Other
+/// units change with the size of the number, so they are left out.
+fn fixed_suffix(measure: &str) -> &str {
     measure.find(" of ").or_else(|| measure.find('%')).map_or("", |at| &measure[at..])
 }
 
@@ -142,8 +155,9 @@ impl Range<'_> {
             Values::ListOf(forms) => fits_list(forms, value) && !self.names_absent_node(value),
             Values::Measure => {
                 value.starts_with(|c: char| c.is_ascii_digit())
-                    && self.shown.is_none_or(|shown| scale(shown) == scale(value))
+                    && self.shown.is_none_or(|shown| fixed_suffix(shown) == fixed_suffix(value))
             }
+            // It differs from the shown value, so it is possible only if none is shown yet.
             Values::Fixed => self.shown.is_none(),
             _ => self.names().contains(&value),
         }
@@ -159,11 +173,13 @@ impl Range<'_> {
     }
 
     /// Returns whether the part is a number that can be compared with `bound`.
-    pub fn has_bound(&self, bound: &str) -> bool {
+    pub fn is_comparable_with(&self, bound: &str) -> bool {
         let Some(size) = number(bound).filter(|size| *size >= 0.0) else { return false };
         match self.values {
             Values::OneOf(forms) => {
                 let is_bare_number = bound.replace(',', "").parse::<f64>().is_ok();
+                // A bare number suits any numeric form. A bound with a unit must have the form's
+                // unit, except that a duration may be in any unit of time.
                 forms.iter().any(|form| match *form {
                     "#%" => size <= 100.0 && (is_bare_number || bound.ends_with('%')),
                     "# ms" => is_bare_number || Span::parse(bound).is_ok(),
@@ -182,6 +198,7 @@ impl Range<'_> {
             names.iter().map(|form| form.replace('#', "2").replace(['@', '$'], "A")).collect();
         let listed = one_of(&examples.iter().map(String::as_str).collect::<Vec<_>>());
 
+        // If no form had a placeholder, the examples are all the values that there are.
         let is_exhaustive = examples == names && self.values != Values::Measure;
         if is_exhaustive { listed } else { format!("a value such as {listed}") }
     }

@@ -29,26 +29,31 @@ impl Lesson {
         self.scenario.scenario()
     }
 
+    /// Returns the lesson's steps, in order.
+    pub(in crate::lessons) fn steps(&self) -> &[LessonStep] {
+        &self.beats
+    }
+
     /// If the step at index `at` asks for a prediction, returns the index of the `Explain` step
     /// that compares the prediction with the outcome.
     pub(crate) fn explain_step_index(&self, at: usize) -> Option<usize> {
-        let name = self.beats[at].name();
-        let resolves = |step: &LessonStep| match step {
+        let name = self.steps()[at].name();
+        let reveals_outcome = |step: &LessonStep| match step {
             LessonStep::Explain(explain) => explain.compares.as_deref() == Some(name),
             _ => false,
         };
-        self.beats.iter().position(resolves)
+        self.steps().iter().position(reveals_outcome)
     }
 
     /// Returns whether the linter reports unverified node names or numbers as errors instead of
     /// warnings. It does so from format version 2 onward.
     pub(crate) fn is_strict(&self) -> bool {
-        self.version > Some(1)
+        self.version.is_some_and(|version| version >= 2)
     }
 
     /// Finds a question by its name.
     pub fn question(&self, name: &str) -> Option<&Question> {
-        self.beats.iter().find_map(|step| match step {
+        self.steps().iter().find_map(|step| match step {
             LessonStep::Predict(question) | LessonStep::Quiz(question) if question.name == name => {
                 Some(question)
             }
@@ -68,7 +73,7 @@ impl LessonStep {
             LessonStep::Explain(explain) => &explain.name,
             LessonStep::Compare(compare) => &compare.name,
             LessonStep::End(end) => &end.name,
-            LessonStep::Classify(asked) => &asked.name,
+            LessonStep::Classify(classify) => &classify.name,
             LessonStep::Choose(task) => &task.name,
         }
     }
@@ -230,8 +235,12 @@ impl Key {
     pub(crate) fn command(&self, selected: Option<&Target>) -> RunCommand {
         // The selected node replaces the fault's target, unless the lesson aimed the fault at a
         // group of nodes.
-        let named = self.does.target().filter(|target| !matches!(target, Target::Nodes(_)));
-        let selection = |end: &Target| selected.filter(|_| Some(end) == named).cloned();
-        RunCommand::Inject { fault: self.does.clone().aimed(selection), heal_after: self.lasts }
+        let default_target =
+            self.does.target().filter(|target| !matches!(target, Target::Nodes(_)));
+        // `aimed` visits each target of the fault, and replaces it if the closure returns `Some`.
+        let fault = self.does.clone().aimed(|target: &Target| {
+            if Some(target) == default_target { selected.cloned() } else { None }
+        });
+        RunCommand::Inject { fault, heal_after: self.lasts }
     }
 }

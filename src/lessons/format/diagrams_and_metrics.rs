@@ -85,19 +85,34 @@ pub enum Measure {
 }
 
 impl LessonStep {
-    /// Returns the diagram and the metrics that this step specifies, without applying the lesson's
-    /// defaults.
-    pub(crate) fn picture_and_measures(&self) -> (Option<Picture>, &[Measure]) {
+    /// Returns the diagram that this step specifies, without applying the lesson's default.
+    pub(crate) fn picture(&self) -> Option<Picture> {
         match self {
-            LessonStep::Say(step) => (step.picture, &step.measures),
-            LessonStep::Predict(step) | LessonStep::Quiz(step) => (step.picture, &step.measures),
-            LessonStep::Do(step) => (step.picture, &step.measures),
-            LessonStep::Watch(step) => (step.picture, &step.measures),
-            LessonStep::Explain(step) => (step.picture, &step.measures),
-            LessonStep::Compare(step) => (step.picture, &step.measures),
-            LessonStep::Label(step) => (step.picture, &[]),
-            LessonStep::End(end) => (end.picture.or(Some(Picture::Off)), &[]),
-            LessonStep::Classify(_) | LessonStep::Choose(_) => (None, &[]),
+            LessonStep::Say(step) => step.picture,
+            LessonStep::Predict(step) | LessonStep::Quiz(step) => step.picture,
+            LessonStep::Do(step) => step.picture,
+            LessonStep::Watch(step) => step.picture,
+            LessonStep::Explain(step) => step.picture,
+            LessonStep::Compare(step) => step.picture,
+            LessonStep::Label(step) => step.picture,
+            LessonStep::End(step) => step.picture.or(Some(Picture::Off)),
+            LessonStep::Classify(_) | LessonStep::Choose(_) => None,
+        }
+    }
+
+    /// Returns the metrics that this step specifies.
+    pub(crate) fn measures(&self) -> &[Measure] {
+        match self {
+            LessonStep::Say(step) => &step.measures,
+            LessonStep::Predict(step) | LessonStep::Quiz(step) => &step.measures,
+            LessonStep::Do(step) => &step.measures,
+            LessonStep::Watch(step) => &step.measures,
+            LessonStep::Explain(step) => &step.measures,
+            LessonStep::Compare(step) => &step.measures,
+            LessonStep::Label(_)
+            | LessonStep::End(_)
+            | LessonStep::Classify(_)
+            | LessonStep::Choose(_) => &[],
         }
     }
 }

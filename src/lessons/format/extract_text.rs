@@ -1,4 +1,8 @@
 //! Lists the texts of a lesson and splits them into words.
+//!
+//! A *path* locates a text in the lesson file, for error messages. Each `Step` of a path is a field
+//! name or a list index: `[Field("beats"), Item(2), Field("text")]` is the text of the third lesson
+//! step.
 
 use super::text_placeholders::{Piece, pieces};
 use super::{Lesson, LessonStep};
@@ -9,41 +13,72 @@ use crate::sim::Address;
 /// Lists the texts that a learner reads, each with its path in the lesson file.
 pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
     let mut texts = vec![(vec![Field("goal")], lesson.goal.as_str())];
-    for (k, step) in lesson.beats.iter().enumerate() {
-        let mut add = |path: &[Step], text| {
-            texts.push(([&[Field("beats"), Item(k)], path].concat(), text));
-        };
-        match step {
-            LessonStep::Say(say) => add(&[Field("text")], &say.text),
-            LessonStep::Do(task) => {
-                add(&[Field("task")], &task.task);
-                let hints = task.hints.iter().enumerate();
-                hints.for_each(|(k, hint)| add(&[Field("hints"), Item(k)], hint));
-            }
-            LessonStep::Watch(watch) => add(&[Field("text")], &watch.text),
-            LessonStep::Label(label) => add(&[Field("reason")], &label.reason),
-            LessonStep::Explain(explain) => add(&[Field("text")], &explain.text),
-            LessonStep::Compare(compare) => add(&[Field("text")], &compare.text),
-            LessonStep::Classify(asked) => add(&[Field("text")], &asked.text),
-            LessonStep::Choose(task) => add(&[Field("task")], &task.task),
-            LessonStep::End(end) => add(&[Field("can")], &end.can),
-            LessonStep::Predict(_) | LessonStep::Quiz(_) => {}
+    for (index, step) in lesson.steps().iter().enumerate() {
+        for (mut path, text) in step_texts(step) {
+            path.splice(0..0, [Field("beats"), Item(index)]);
+            texts.push((path, text));
         }
-        step.review_intro().into_iter().for_each(|text| add(&[Field("context")], text));
-        for (k, probe) in step.probes().iter().enumerate() {
-            add(&[Field("probes"), Item(k), Field("tries")], &probe.tries);
-            add(&[Field("probes"), Item(k), Field("text")], &probe.text);
+    }
+    texts
+}
+
+/// Lists the texts of one step, each with its path inside that step.
+fn step_texts(step: &LessonStep) -> Vec<(Vec<Step>, &str)> {
+    let mut texts = Vec::new();
+    // The main text of these steps is the question, which is listed with its options below.
+    if !matches!(step, LessonStep::Predict(_) | LessonStep::Quiz(_)) {
+        let MainText { field, text } = main_text(step);
+        texts.push((vec![Field(field)], text));
+    }
+    if let LessonStep::Do(task) = step {
+        for (index, hint) in task.hints.iter().enumerate() {
+            texts.push((vec![Field("hints"), Item(index)], hint.as_str()));
         }
-        let Some(asked) = step.asked() else { continue };
-        add(&[Field("question")], asked.question);
-        for (k, choice) in asked.options.iter().enumerate() {
-            let parts = [("text", choice.text()), ("reply", choice.reply()), ("why", choice.why())];
-            for (field, text) in parts.into_iter().filter(|(_, text)| !text.is_empty()) {
-                add(&[Field("options"), Item(k), Field(field)], text);
+    }
+    if let Some(intro) = step.review_intro() {
+        texts.push((vec![Field("context")], intro));
+    }
+    for (index, probe) in step.probes().iter().enumerate() {
+        texts.push((vec![Field("probes"), Item(index), Field("tries")], probe.tries.as_str()));
+        texts.push((vec![Field("probes"), Item(index), Field("text")], probe.text.as_str()));
+    }
+
+    let Some(question) = step.asked() else { return texts };
+    texts.push((vec![Field("question")], question.question));
+    for (index, choice) in question.options.iter().enumerate() {
+        let fields = [("text", choice.text()), ("reply", choice.reply()), ("why", choice.why())];
+        for (field, text) in fields {
+            if !text.is_empty() {
+                texts.push((vec![Field("options"), Item(index), Field(field)], text));
             }
         }
     }
     texts
+}
+
+/// The text that a step is mostly made of.
+pub(crate) struct MainText<'a> {
+    /// Name of the field that holds the text in the lesson file.
+    pub field: &'static str,
+    pub text: &'a str,
+}
+
+pub(crate) fn main_text(step: &LessonStep) -> MainText<'_> {
+    let (field, text) = match step {
+        LessonStep::Say(say) => ("text", &say.text),
+        LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+            ("question", &question.question)
+        }
+        LessonStep::Do(task) => ("task", &task.task),
+        LessonStep::Watch(watch) => ("text", &watch.text),
+        LessonStep::Label(label) => ("reason", &label.reason),
+        LessonStep::Explain(explain) => ("text", &explain.text),
+        LessonStep::Compare(compare) => ("text", &compare.text),
+        LessonStep::End(end) => ("can", &end.can),
+        LessonStep::Classify(classify) => ("text", &classify.text),
+        LessonStep::Choose(task) => ("task", &task.task),
+    };
+    MainText { field, text }
 }
 
 /// Returns whether a text contains a hard-coded node, client or monitor name, such as `n1`.
@@ -54,23 +89,30 @@ pub(crate) fn contains_address(text: &str) -> bool {
 /// Parses an address such as `n1`. Rejects a bare number such as `1`, although scenario files
 /// accept one as a node address.
 pub(crate) fn address(word: &str) -> Option<Address> {
-    word.parse().ok().filter(|who: &Address| who.to_string() == word)
+    word.parse().ok().filter(|address: &Address| address.to_string() == word)
 }
 
 /// Splits a text into lower-case words without punctuation. A placeholder becomes one word.
 pub(crate) fn words(text: &str) -> Vec<String> {
     let pieces = pieces(text).unwrap_or_default().into_iter().map(|piece| match piece {
         Piece::Words(words) => words,
+        // Any word will do that the linter does not take for a node or a number.
         Piece::Slot(..) => "slot",
     });
     let text = pieces.collect::<String>().to_lowercase();
+
     let mut words = Vec::new();
     for word in text.split_whitespace() {
+        // Keep `%`, which the linter needs to recognise a percentage.
         let bare = word.trim_matches(|c: char| !c.is_alphanumeric() && c != '%');
         words.push(bare.trim_end_matches("'s").to_owned());
         // Add an empty word at the end of each sentence, so that the linter does not match a phrase
         // across two sentences.
-        words.extend(word.trim_end_matches('*').ends_with(['.', ':', '?', ';']).then(String::new));
+        // The `*` of Markdown emphasis may follow the punctuation.
+        let ends_sentence = word.trim_end_matches('*').ends_with(['.', ':', '?', ';']);
+        if ends_sentence {
+            words.push(String::new());
+        }
     }
     words
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Lesson, LessonStep};
+use super::{Lesson, LessonStep, Tag};
 use crate::incidents::{Class, Role};
 
 /// Number of failure classes that the learner can choose from, one per digit key.
@@ -67,33 +67,56 @@ pub struct Choose {
 /// Each class is selected by the digit key that normally injects it. If the lesson asks for a class
 /// with no digit key, that class takes the key of a class that it does not ask for.
 pub(crate) fn classes(lesson: &Lesson) -> [Class; CLASS_COUNT] {
-    let asked = lesson.beats.iter().filter_map(|step| {
-        let (LessonStep::Classify(asked), incident) = (step, lesson.scenario.incident()?) else {
-            return None;
-        };
-        incident.step(incident.step_index(&asked.step)?).class
-    });
-    let used: Vec<Class> = asked.collect();
-    let mut classes = CLASSES_BY_KEY;
-    for class in &used {
-        if !classes.contains(class)
-            && let Some(unused) = classes.iter_mut().find(|offered| !used.contains(offered))
+    let needed: Vec<Class> =
+        lesson.steps().iter().filter_map(|step| right_class(lesson, step)).collect();
+    let mut offered = CLASSES_BY_KEY;
+    for class in &needed {
+        if !offered.contains(class)
+            && let Some(spare) = offered.iter_mut().find(|class| !needed.contains(class))
         {
-            *unused = *class;
+            *spare = *class;
         }
     }
-    classes
+    offered
 }
 
-/// Returns the correct classification of the event `id` in the incident's failure cascade, as two
-/// option indices: its failure class and its role (fault, error or failure).
-pub(crate) fn right_answer(lesson: &Lesson, id: &str) -> Option<(usize, usize)> {
+/// Returns the failure class that a step asks for, if it is a `Classify` step.
+fn right_class(lesson: &Lesson, step: &LessonStep) -> Option<Class> {
+    let LessonStep::Classify(classify) = step else { return None };
     let incident = lesson.scenario.incident()?;
-    let step = incident.step(incident.step_index(id)?);
-    let role = match step.role? {
+    incident.step(incident.step_index(&classify.step)?).class
+}
+
+/// An answer to a `Classify` step.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Classification {
+    /// Index of the failure class in the result of [`classes`].
+    pub class: usize,
+    /// Index of the role (fault, error or failure) in [`Tag::ALL`].
+    pub role: usize,
+}
+
+impl Classification {
+    /// Packs both indices into the one number that saved progress holds for an answer.
+    pub const fn to_choice(self) -> usize {
+        self.class * Tag::ALL.len() + self.role
+    }
+
+    pub const fn from_choice(choice: usize) -> Classification {
+        Classification { class: choice / Tag::ALL.len(), role: choice % Tag::ALL.len() }
+    }
+}
+
+/// Returns the correct classification of the event `id` in the incident's failure cascade.
+pub(crate) fn right_answer(lesson: &Lesson, id: &str) -> Option<Classification> {
+    let incident = lesson.scenario.incident()?;
+    let event = incident.step(incident.step_index(id)?);
+    // These are indices into `Tag::ALL`.
+    let role = match event.role? {
         Role::LatentFault | Role::Fault => 0,
         Role::Error => 1,
         Role::Failure => 2,
     };
-    Some((classes(lesson).iter().position(|class| Some(*class) == step.class)?, role))
+    let class = classes(lesson).iter().position(|class| Some(*class) == event.class)?;
+    Some(Classification { class, role })
 }

@@ -1,4 +1,4 @@
-//! Experiments that a learner may run before answering a question.
+//! Probes: experiments that a learner may run before answering a question.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +31,9 @@ pub struct Probe {
 }
 
 impl LessonStep {
-    /// Returns whether the question is answered by experiments on a run that hides nothing.
+    /// Returns whether the question has *open* probes: experiments whose outcome the screen may
+    /// show. Probes are not open if the question has its own run (`scene`) that hides a node
+    /// (`hide`), or that continues after the answer to reveal the outcome (`until`).
     pub(crate) fn has_open_probes(&self) -> bool {
         !self.probes().is_empty()
             && self.scene().is_none_or(|scene| scene.hide.is_none() && scene.until.is_none())

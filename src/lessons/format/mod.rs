@@ -424,7 +424,7 @@ fn default_end_name() -> String {
     "end".to_owned()
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands it so")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_zero(span: &Span) -> bool {
     *span == Span::ZERO
 }

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::diagrams_and_metrics::{Measure, Picture};
 use super::{Choice, Lesson, Move, ScenarioRef};
-use crate::lab::Session;
 use crate::lab::scenario::PlannedFault;
+use crate::lab::{Scenario, Session};
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::sim::{Instant, Span};
 
@@ -102,19 +102,38 @@ const fn default_time_limit() -> Span {
     Span::secs(10)
 }
 
+/// A cell of the tolerance table, which shows the failure classes that each protocol tolerates.
+#[derive(PartialEq, Eq)]
+pub(crate) struct ToleranceCell {
+    pub protocol: &'static str,
+    pub class: &'static str,
+}
+
 impl Scene {
-    /// If the learner predicts this run's outcome, returns its protocol and its last fault's class.
-    pub(crate) fn predicted_cell(&self, lesson: &Lesson) -> Option<(&'static str, &'static str)> {
-        let scenario = self.scenario.as_ref().unwrap_or(&lesson.scenario).scenario();
-        let fault =
-            self.faults.last().or(scenario.faults.last()).filter(|_| self.until.is_some())?;
-        Some((scenario.protocol.entry().name, crate::faults::class(&fault.fault).name))
+    /// If the learner predicts this run's outcome, returns the cell of the tolerance table that
+    /// would give it away: the one for the run's protocol and its last fault's class.
+    pub(crate) fn predicted_cell(&self, lesson: &Lesson) -> Option<ToleranceCell> {
+        // A run that continues after the answer does so to reveal the outcome.
+        let is_prediction = self.until.is_some();
+        if !is_prediction {
+            return None;
+        }
+        let scenario = self.base_scenario(lesson);
+        let last = self.faults.last().or(scenario.faults.last())?;
+        Some(ToleranceCell {
+            protocol: scenario.protocol.entry().name,
+            class: crate::faults::class(&last.fault).name,
+        })
+    }
+
+    /// Returns the scenario of this run, without the additional faults.
+    pub(crate) fn base_scenario<'a>(&'a self, lesson: &'a Lesson) -> &'a Scenario {
+        self.scenario.as_ref().unwrap_or(&lesson.scenario).scenario()
     }
 
     /// Creates the run and advances it to the time at which the question is asked.
     pub fn begin(&self, lesson: &Lesson) -> Session {
-        let world = self.scenario.as_ref().unwrap_or(&lesson.scenario);
-        let mut scenario = world.scenario().clone();
+        let mut scenario = self.base_scenario(lesson).clone();
         scenario.faults.extend(self.faults.iter().cloned());
         let mut session = Session::new(scenario, self.seed).in_lesson();
         session.advance_to(Instant(self.at.0), u64::MAX);

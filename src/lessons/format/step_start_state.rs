@@ -20,50 +20,54 @@ pub(crate) enum StartState {
 impl Lesson {
     /// Returns the simulation state from which the lesson step at index `at` starts.
     pub(crate) fn start_state(&self, at: usize) -> StartState {
+        // A step that explains a comparison starts from the end of its first run.
         if let Some(compared) = self.explained_comparison(at) {
             return StartState::Run(compared, 0);
         }
-        let named = self.beats[at].from().and_then(|name| self.resolve_start_state(name, at));
-        named.unwrap_or_else(|| {
-            let last = (0..at).rev().find(|before| !self.uses_side_runs(*before));
-            last.map_or(StartState::Beginning, StartState::End)
-        })
+        if let Some(name) = self.steps()[at].from()
+            && let Some(state) = self.resolve_start_state(name, at)
+        {
+            return state;
+        }
+        // By default, continue from the latest step that used the lesson's main run.
+        let previous = (0..at).rfind(|earlier| !self.uses_side_runs(*earlier));
+        previous.map_or(StartState::Beginning, StartState::End)
     }
 
     /// Returns the simulation state that `name` refers to. The name may belong to a lesson step or
     /// to one run of a `Compare` step. Only the steps before index `before` are searched.
     pub(crate) fn resolve_start_state(&self, name: &str, before: usize) -> Option<StartState> {
-        self.beats[..before].iter().enumerate().find_map(|(at, step)| {
+        for (index, step) in self.steps()[..before].iter().enumerate() {
             if step.name() == name {
                 // The name of a lesson step normally means the state in which that step ended. A
                 // step with its own runs, such as a comparison, does not advance the main run, so
                 // its name means the state in which it started.
-                return Some(if self.uses_side_runs(at) {
-                    self.start_state(at)
-                } else {
-                    StartState::End(at)
-                });
+                if self.uses_side_runs(index) {
+                    return Some(self.start_state(index));
+                }
+                return Some(StartState::End(index));
             }
-            let LessonStep::Compare(compare) = step else { return None };
-            let run = compare.runs.iter().position(|run| run.name == name)?;
-            Some(StartState::Run(at, run))
-        })
+            if let Some(run) = step.compared_runs().position(|run_name| run_name == name) {
+                return Some(StartState::Run(index, run));
+            }
+        }
+        None
     }
 
     /// If the step at `at` is an `Explain` step that directly follows a `Compare` step and does not
     /// set `from`, returns the index of that `Compare` step. Its runs stay on screen during the
     /// `Explain` step.
     pub(crate) fn explained_comparison(&self, at: usize) -> Option<usize> {
-        let explains =
-            matches!(&self.beats[at], LessonStep::Explain(explain) if explain.from.is_none());
-        let before = at.checked_sub(1).filter(|_| explains)?;
-        matches!(self.beats[before], LessonStep::Compare(_)).then_some(before)
+        let LessonStep::Explain(explain) = &self.steps()[at] else { return None };
+        let previous = at.checked_sub(1)?;
+        let follows_comparison = matches!(self.steps()[previous], LessonStep::Compare(_));
+        (follows_comparison && explain.from.is_none()).then_some(previous)
     }
 
     /// Returns whether the step at `at` works on separate runs, and so leaves the lesson's main run
     /// unchanged.
     pub(crate) fn uses_side_runs(&self, at: usize) -> bool {
-        let step = &self.beats[at];
+        let step = &self.steps()[at];
         matches!(step, LessonStep::Compare(_) | LessonStep::Choose(_))
             || step.scene().is_some()
             || self.explained_comparison(at).is_some()
@@ -72,18 +76,21 @@ impl Lesson {
     /// Lists the names of the events recorded by the lesson steps that lead up to the state
     /// `until`.
     pub(crate) fn event_names(&self, until: StartState) -> BTreeSet<&str> {
-        let mut events = BTreeSet::new();
-        let mut here = until;
-        loop {
-            here = match here {
-                StartState::Beginning => return events,
-                StartState::End(at) => {
-                    events.extend(self.beats[at].event_names());
-                    self.start_state(at)
-                }
-                StartState::Run(at, _) => self.start_state(at),
-            };
+        let mut names = BTreeSet::new();
+        for state in self.history(until) {
+            if let StartState::End(index) = state {
+                names.extend(self.steps()[index].event_names());
+            }
         }
+        names
+    }
+
+    /// Iterates over `state` and the states that it continues from, back to the lesson's beginning.
+    pub(crate) fn history(&self, state: StartState) -> impl Iterator<Item = StartState> {
+        std::iter::successors(Some(state), |state| match *state {
+            StartState::Beginning => None,
+            StartState::End(index) | StartState::Run(index, _) => Some(self.start_state(index)),
+        })
     }
 }
 

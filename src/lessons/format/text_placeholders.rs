@@ -72,35 +72,38 @@ pub enum Piece<'a> {
 /// Returns the offending text if a single brace is not part of a valid placeholder.
 pub fn pieces(text: &str) -> Result<Vec<Piece<'_>>, &str> {
     let mut pieces = Vec::new();
-    let mut rest = text;
-    while let Some(open) = rest.find(['{', '}']) {
-        let (words, slot) = rest.split_at(open);
-        if !words.is_empty() {
-            pieces.push(Piece::Words(words));
+    let mut unparsed = text;
+    while let Some(brace) = unparsed.find(['{', '}']) {
+        let (literal, from_brace) = unparsed.split_at(brace);
+        if !literal.is_empty() {
+            pieces.push(Piece::Words(literal));
         }
-        if let Some(after) = slot.strip_prefix("{{").or_else(|| slot.strip_prefix("}}")) {
-            pieces.push(Piece::Words(&slot[..1]));
-            rest = after;
-            continue;
-        }
-        let inside = slot.strip_prefix('{').and_then(|slot| slot.split_once('}'));
-        let named = inside.and_then(|(inside, after)| Some((inside.split_once('.')?, after)));
-        let plain = |field: &str| is_valid_name(field.strip_prefix(SINCE).unwrap_or(field));
-        let named = named.filter(|((name, field), _)| is_valid_name(name) && plain(field));
-        let Some(((name, field), after)) = named else {
-            let line = slot.lines().next().unwrap_or_default();
-            return Err(line);
+        let Some((piece, remainder)) = parse_braces(from_brace) else {
+            return Err(from_brace.lines().next().unwrap_or_default());
         };
-        pieces.push(Piece::Slot(name, field));
-        rest = after;
+        pieces.push(piece);
+        unparsed = remainder;
     }
-    if !rest.is_empty() {
-        pieces.push(Piece::Words(rest));
+    if !unparsed.is_empty() {
+        pieces.push(Piece::Words(unparsed));
     }
     Ok(pieces)
 }
 
-fn is_valid_name(name: &str) -> bool {
+/// Parses the doubled brace or the placeholder that `text` starts with. Also returns the text after
+/// it.
+fn parse_braces(text: &str) -> Option<(Piece<'_>, &str)> {
+    if text.starts_with("{{") || text.starts_with("}}") {
+        return Some((Piece::Words(&text[..1]), &text[2..]));
+    }
+    let (placeholder, remainder) = text.strip_prefix('{')?.split_once('}')?;
+    let (name, field) = placeholder.split_once('.')?;
+    let is_valid = is_valid_name(name) && is_valid_name(field.strip_prefix(SINCE).unwrap_or(field));
+    is_valid.then_some((Piece::Slot(name, field), remainder))
+}
+
+/// Returns whether a name consists of letters, digits, `-` and `_`.
+pub(crate) fn is_valid_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'))
 }
 
@@ -136,33 +139,36 @@ impl Filling<'_> {
             match piece {
                 Piece::Words(words) => filled.push_str(words),
                 Piece::Slot(name, field) => {
-                    let value = self.value(name, field).unwrap_or_else(|| {
+                    if let Some(value) = self.value(name, field) {
+                        filled.push_str(&value);
+                    } else {
+                        filled.push_str(NOTHING);
                         missing.push(format!("{name}.{field}"));
-                        NOTHING.to_owned()
-                    });
-                    filled.push_str(&value);
+                    }
                 }
             }
         }
         (filled, missing)
     }
 
-    fn value(&self, name: &str, wanted: &str) -> Option<String> {
+    /// Returns the text for the placeholder `{name.field_name}`.
+    fn value(&self, name: &str, field_name: &str) -> Option<String> {
         if name == RUN {
-            return self.setting(wanted);
+            return self.setting(field_name);
         }
-        let found = if name == SEEN { self.seen } else { self.marks.get(name) }?;
-        if let Some(other) = wanted.strip_prefix(SINCE) {
-            return Some(span(found.at.since(self.marks.get(other)?.at)));
+        let event = if name == SEEN { self.seen? } else { self.marks.get(name)? };
+        if let Some(earlier_name) = field_name.strip_prefix(SINCE) {
+            let earlier = self.marks.get(earlier_name)?;
+            return Some(span(event.at.since(earlier.at)));
         }
-        Some(match field(wanted)? {
-            Field::Time => instant(found.at),
-            Field::Who => found.who?.to_string(),
-            Field::Term => found.term?.to_string(),
-            Field::Text => found.text.clone(),
-            Field::Event => found.record.to_string(),
-            Field::Took => span(found.took?),
-            Field::Count => english::thousands(found.count),
+        Some(match field(field_name)? {
+            Field::Time => instant(event.at),
+            Field::Who => event.who?.to_string(),
+            Field::Term => event.term?.to_string(),
+            Field::Text => event.text.clone(),
+            Field::Event => event.record.to_string(),
+            Field::Took => span(event.took?),
+            Field::Count => english::thousands(event.count),
         })
     }
 

@@ -1,14 +1,22 @@
 //! Plays a lesson automatically with predetermined choices, for the linter and for tests.
+//!
+//! The autoplayer sends a `Tutor`, the state machine of a lesson, the inputs that a learner would.
+//! `Tutor::step` handles one input, and `Input::Skip` fast-forwards a run that is playing. The
+//! result is a [`Transcript`] of the pages, and of the places where the run did not fit the lesson.
+
+use std::ops::ControlFlow;
 
 #[doc(hidden)]
 pub use crate::compat::types::lessons_lint_autoplay::*;
+use itertools::Itertools;
+
 use crate::lab::Session;
 use crate::lessons::format::accessors::QuestionRef;
-use crate::lessons::format::{Lesson, LessonStep, Tag};
+use crate::lessons::format::{Choice, Lesson, LessonStep, Tag, Task};
 use crate::lessons::page_content::{Input, Page};
 use crate::lessons::progress::LessonProgress;
 use crate::lessons::progress::checkpoint::Start;
-use crate::lessons::tutor::Tutor;
+use crate::lessons::tutor::{CONFIDENCE_MAX, Tutor};
 
 /// The strategy for answering questions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,162 +86,218 @@ pub struct Transcript {
 impl Transcript {
     /// Renders all pages as plain text.
     pub fn plain(&self) -> String {
-        self.pages.iter().map(Page::plain).collect::<Vec<_>>().join("\n")
+        self.pages.iter().map(Page::plain).join("\n")
     }
 }
 
 /// Plays a lesson to its end.
 pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
-    let (mut tutor, mut session) =
-        Tutor::start_unshuffled(lesson.clone(), LessonProgress::default());
-    // Turn off the tutor's look-ahead simulation. Only the UI needs it, to choose a playback speed,
-    // and there is no UI here.
-    tutor.simulates_ahead = false;
-    let mut transcript = Transcript::default();
-    while !tutor.is_over() {
-        let at = tutor.step_index();
-        let problem = |what| PlaybackProblem { beat: at, what };
-        if !play_step(&mut tutor, &mut session, choices, &mut transcript) {
-            break;
-        }
-        if tutor.step_index() != at {
-            continue;
-        }
-        if choices.answers == Answers::Right {
-            let replies = tutor.missing_after_wrong_answers(&session);
-            transcript.troubles.extend(replies.into_iter().map(TroubleKind::Missing).map(problem));
-        }
-        let (page, missing) = tutor.build_page(&session);
-        let missing = missing.into_iter().map(|slot| problem(TroubleKind::Missing(slot)));
-        if !tutor.is_missed() {
-            transcript.troubles.extend(missing);
-        }
-        transcript.pages.push(page);
-        if tutor.is_over() {
-            break;
-        }
-        if let Err(why) = tutor.step(&mut session, Input::Next) {
-            transcript.troubles.push(problem(TroubleKind::Stuck(why)));
-            break;
-        }
+    let mut player = Autoplayer::new(lesson, choices);
+    player.play_to_end();
+
+    let Autoplayer { tutor, session, transcript, .. } = player;
+    Transcript {
+        over: tutor.is_over(),
+        progress: tutor.progress(&session),
+        end: Start::of(&session),
+        digest: session.digest(),
+        ..transcript
     }
-    transcript.over = tutor.is_over();
-    transcript.progress = tutor.progress(&session);
-    transcript.end = Start::of(&session);
-    transcript.digest = session.digest();
-    transcript
 }
 
-/// Performs the learner's actions for the current lesson step. Returns whether the lesson can
-/// continue.
-pub(super) fn play_step(
-    tutor: &mut Tutor,
-    session: &mut Session,
+/// A scripted learner, who notes the pages and the problems along the way.
+pub(super) struct Autoplayer {
+    pub tutor: Tutor,
+    pub session: Session,
     choices: Choices,
-    transcript: &mut Transcript,
-) -> bool {
-    let (at, step) = (tutor.step_index(), tutor.current_step().clone());
-    let problem = |what| PlaybackProblem { beat: at, what };
-    match &step {
-        LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
-        LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
-            if tutor.is_comparison_running() {
-                let _ = tutor.step(session, Input::Skip);
-                if tutor.is_missed() {
-                    transcript.troubles.push(problem(TroubleKind::Unseen));
+    /// Index of the step being played, to which problems are attributed.
+    step_index: usize,
+    transcript: Transcript,
+}
+
+impl Autoplayer {
+    pub fn new(lesson: &Lesson, choices: Choices) -> Autoplayer {
+        let (mut tutor, session) =
+            Tutor::start_unshuffled(lesson.clone(), LessonProgress::default());
+        // Turn off the tutor's look-ahead simulation. Only the UI needs it, to choose a playback
+        // speed, and there is no UI here.
+        tutor.simulates_ahead = false;
+        Autoplayer { tutor, session, choices, step_index: 0, transcript: Transcript::default() }
+    }
+
+    fn play_to_end(&mut self) {
+        while !self.tutor.is_over() {
+            if self.play_step().is_break() {
+                return;
+            }
+            if self.has_left_step() {
+                continue;
+            }
+            self.record_final_page();
+            if self.tutor.is_over() {
+                return;
+            }
+            if self.send(Input::Next).is_break() {
+                return;
+            }
+        }
+    }
+
+    /// Performs the learner's actions for the current step. Breaks if the lesson cannot continue.
+    pub fn play_step(&mut self) -> ControlFlow<()> {
+        self.step_index = self.tutor.step_index();
+        let step = self.tutor.current_step().clone();
+        match &step {
+            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
+            LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
+                self.play_question(step.asked());
+            }
+            LessonStep::Label(_) | LessonStep::Classify(_) | LessonStep::Choose(_)
+                if self.tutor.is_missed() =>
+            {
+                self.report(TroubleKind::NoEvent);
+            }
+            LessonStep::Label(label) => {
+                let _ = self.send(label_input(label.answer, self.choices.answers));
+            }
+            LessonStep::Classify(_) | LessonStep::Choose(_) => self.play_incident_step(),
+            LessonStep::Do(task) => return self.play_task(task),
+            LessonStep::Watch(_) => {
+                let skipped = self.tutor.step(&mut self.session, Input::Skip);
+                if skipped.is_err() || self.tutor.is_missed() {
+                    self.report(TroubleKind::Unseen);
                 }
             }
-            let missing = tutor.missing_after_probes(session).into_iter();
-            transcript.troubles.extend(missing.map(TroubleKind::Missing).map(problem));
-            let answers = step.asked().map_or_else(Vec::new, |a| answer_inputs(a, choices.answers));
-            for input in answers {
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Returns whether playing the step has already moved the tutor on, as a prediction does.
+    pub fn has_left_step(&self) -> bool {
+        self.tutor.step_index() != self.step_index
+    }
+
+    /// Plays the step's comparison and experiments, if any, and then answers its question, if any.
+    fn play_question(&mut self, question: Option<QuestionRef<'_>>) {
+        if self.tutor.is_comparison_running() {
+            let _ = self.tutor.step(&mut self.session, Input::Skip);
+            if self.tutor.is_missed() {
+                self.report(TroubleKind::Unseen);
+            }
+        }
+        let missing = self.tutor.missing_after_probes(&mut self.session);
+        self.report_missing(missing);
+
+        if let Some(question) = question {
+            for input in answer_inputs(question, self.choices.answers) {
                 // Add the current page to the transcript now if this input may move on from it. A
                 // skip does, and so does entering the confidence level in a `Predict` step.
-                if input == Input::Skip || matches!(tutor.current_step(), LessonStep::Predict(_)) {
-                    transcript.pages.push(tutor.screen(session));
+                if input == Input::Skip || self.tutor.asks_prediction() {
+                    self.transcript.pages.push(self.tutor.screen(&self.session));
                 }
-                if let Err(why) = tutor.step(session, input) {
-                    transcript.troubles.push(problem(TroubleKind::Stuck(why)));
-                }
-            }
-            if tutor.runs() && tutor.step_index() == at {
-                let _ = tutor.step(session, Input::Skip);
+                let _ = self.send(input);
             }
         }
-        LessonStep::Label(label) => {
-            if tutor.is_missed() {
-                transcript.troubles.push(problem(TroubleKind::NoEvent));
-            } else {
-                let input = label_input(label.answer, choices.answers);
-                if let Err(why) = tutor.step(session, input) {
-                    transcript.troubles.push(problem(TroubleKind::Stuck(why)));
-                }
-            }
-        }
-        LessonStep::Do(task) => {
-            tutor.judge(session);
-            if tutor.is_closed() {
-                transcript.troubles.push(problem(TroubleKind::DoneBefore));
-            }
-            let solution = choices.solution.min(task.solutions.len().saturating_sub(1));
-            if tutor.show(session, solution).is_err() {
-                transcript.troubles.push(problem(TroubleKind::Unsolved(solution)));
-                return false;
-            }
-        }
-        LessonStep::Classify(_) | LessonStep::Choose(_) => {
-            transcript
-                .troubles
-                .extend(play_incident_step(tutor, session, choices.answers).map(problem));
-        }
-        LessonStep::Watch(_) => {
-            if tutor.step(session, Input::Skip).is_err() || tutor.is_missed() {
-                transcript.troubles.push(problem(TroubleKind::Unseen));
-            }
+
+        // Some questions play their run on after the answer. Skip to its outcome.
+        if self.tutor.is_clock_running() && !self.has_left_step() {
+            let _ = self.tutor.step(&mut self.session, Input::Skip);
         }
     }
-    true
-}
 
-/// Answers a `Classify` or `Choose` step of an incident lesson, and returns the problem found, if
-/// any.
-fn play_incident_step(
-    tutor: &mut Tutor,
-    session: &mut Session,
-    answers: Answers,
-) -> Option<TroubleKind> {
-    if tutor.is_missed() {
-        return Some(TroubleKind::NoEvent);
+    /// Applies one of a task's reference solutions. Breaks if it does not meet the goal.
+    fn play_task(&mut self, task: &Task) -> ControlFlow<()> {
+        // Check the goal before acting: a task that is already complete is a mistake.
+        self.tutor.judge(&self.session);
+        if self.tutor.is_closed() {
+            self.report(TroubleKind::DoneBefore);
+        }
+        let solution = self.choices.solution.min(task.solutions.len().saturating_sub(1));
+        if self.tutor.show(&mut self.session, solution).is_err() {
+            self.report(TroubleKind::Unsolved(solution));
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
     }
-    let inputs = match answers {
-        Answers::Skipped => vec![Input::Skip],
-        _ => tutor.incident_answer(answers == Answers::Right),
-    };
-    let refused = inputs.into_iter().find_map(|input| tutor.step(session, input).err());
-    refused.map(TroubleKind::Stuck).or(tutor.is_missed().then_some(TroubleKind::Unsolved(0)))
+
+    /// Answers a `Classify` or `Choose` step of an incident lesson.
+    fn play_incident_step(&mut self) {
+        let inputs = match self.choices.answers {
+            Answers::Skipped => vec![Input::Skip],
+            answers => self.tutor.incident_answer(answers == Answers::Right),
+        };
+        for input in inputs {
+            if self.send(input).is_break() {
+                return;
+            }
+        }
+        if self.tutor.is_missed() {
+            self.report(TroubleKind::Unsolved(0));
+        }
+    }
+
+    /// Adds the step's page to the transcript, and reports the events that the run lacks for it.
+    fn record_final_page(&mut self) {
+        // One playthrough with right answers also checks the feedback for all the wrong ones.
+        if self.choices.answers == Answers::Right {
+            self.report_missing(self.tutor.missing_after_wrong_answers(&self.session));
+        }
+        let built = self.tutor.build_page(&self.session);
+        // If the step's own event never occurred, that has been reported already.
+        if !self.tutor.is_missed() {
+            self.report_missing(built.missing);
+        }
+        self.transcript.pages.push(built.page);
+    }
+
+    /// Sends an input to the tutor. If it is rejected, reports that and breaks.
+    fn send(&mut self, input: Input) -> ControlFlow<()> {
+        if let Err(message) = self.tutor.step(&mut self.session, input) {
+            self.report(TroubleKind::Stuck(message));
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn report_missing(&mut self, names: Vec<String>) {
+        for name in names {
+            self.report(TroubleKind::Missing(name));
+        }
+    }
+
+    fn report(&mut self, kind: TroubleKind) {
+        self.transcript.troubles.push(PlaybackProblem { beat: self.step_index, what: kind });
+    }
 }
 
+/// Lists the inputs that answer a question: the option, the confidence and perhaps a reason.
 fn answer_inputs(question: QuestionRef<'_>, answers: Answers) -> Vec<Input> {
-    let right = question.options.iter().position(crate::lessons::format::Choice::is_right);
-    let mut wrong = (0..question.options.len()).filter(|k| Some(*k) != right);
+    let right = question.options.iter().position(Choice::is_right);
     let choice = match answers {
         Answers::Skipped => None,
         Answers::Right => right,
-        Answers::Wrong(k) => wrong.clone().nth(k).or(wrong.next_back()),
+        Answers::Wrong(nth) => {
+            let wrong =
+                (0..question.options.len()).filter(|index| Some(*index) != right).collect_vec();
+            wrong.get(nth).or(wrong.last()).copied()
+        }
     };
     let Some(choice) = choice else { return vec![Input::Skip] };
-    let mut inputs = vec![Input::Digit(choice as u8 + 1), Input::Digit(3)];
+
+    let mut inputs = vec![Input::choose(choice), Input::Digit(CONFIDENCE_MAX)];
     if question.reason {
         inputs.push(Input::Reason("because".to_owned()));
     }
     inputs
 }
 
-fn label_input(tag: Tag, answers: Answers) -> Input {
-    let right = Tag::ALL.iter().position(|known| *known == tag).unwrap_or(0);
+/// Returns the input that answers whether an event is a fault, an error or a failure.
+fn label_input(right_tag: Tag, answers: Answers) -> Input {
+    let right = Tag::ALL.iter().position(|tag| *tag == right_tag).unwrap_or(0);
     match answers {
-        Answers::Right => Input::Digit(right as u8 + 1),
-        Answers::Wrong(k) => Input::Digit(((right + 1 + k % 2) % Tag::ALL.len()) as u8 + 1),
+        Answers::Right => Input::choose(right),
+        // The two wrong tags follow the right one, wrapping round.
+        Answers::Wrong(nth) => Input::choose((right + 1 + nth % 2) % Tag::ALL.len()),
         Answers::Skipped => Input::Skip,
     }
 }

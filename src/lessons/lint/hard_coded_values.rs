@@ -2,9 +2,14 @@
 //!
 //! Placeholders are always right, because the run fills them. A literal can be wrong from the
 //! start, or become wrong when the seed or a setting changes.
+//!
+//! [`check`] plays the lesson and collects the [`Facts`] of each step. It then scans each text word
+//! by word. For example, "n2 is the leader" is reported unless `n2` led during that step, and "150
+//! ms" unless that duration is a setting, a measurement or one of the lesson's `figures`.
 
 use std::collections::BTreeSet;
-use std::iter::once;
+
+use itertools::Itertools;
 
 use super::visit_pages;
 use crate::lab::parse::source_map::Step;
@@ -39,6 +44,9 @@ const NUMBER_WORDS: [&str; 21] = [
     "nineteen",
     "twenty",
 ];
+/// Numbers that differ by less than this are equal, despite floating-point rounding.
+const ROUNDING_TOLERANCE: f64 = 1e-6;
+/// The words by which a text may call a node the leader.
 const LEADING_ROLES: [&str; 4] = ["leader", "primary", "coordinator", "commander"];
 
 /// A number from a lesson's text or from its run, tagged with its unit: none, milliseconds or
@@ -55,7 +63,9 @@ enum Quantity {
 /// them.
 #[derive(Clone, Debug, Default)]
 struct Facts {
+    /// Whether the step's diagram shows a run. If not, its text is not checked.
     shows_run: bool,
+    /// The nodes, clients and monitors that exist.
     members: BTreeSet<Address>,
     node_count: usize,
     leaders: BTreeSet<Address>,
@@ -63,32 +73,51 @@ struct Facts {
     paused: BTreeSet<Address>,
     selected: BTreeSet<Address>,
     epochs: BTreeSet<u64>,
+    /// The values of the metrics that the step displays.
     measured: Vec<Quantity>,
 }
 
 impl Facts {
+    /// Adds the facts of the page that the tutor now shows.
     fn observe(&mut self, tutor: &Tutor, session: &Session) {
         self.shows_run = tutor.current_diagram().shows_run();
-        self.selected.extend(tutor.selects(session));
-        let others = tutor.compared_runs.iter().flat_map(|beside| &beside.others);
-        for session in once(session).chain(others.map(|twin| &twin.session)) {
-            let scene = session.scene();
-            self.node_count = self.node_count.max(scene.nodes.len());
-            self.members.extend((1..=scene.clients).map(Address::Client));
-            self.members.extend((1..=scene.monitors).map(Address::Monitor));
-            for node in &scene.nodes {
-                self.members.insert(node.address);
-                self.epochs.insert(node.glance.epoch);
-                self.leaders.extend(node.glance.role.leads().then_some(node.address));
-                self.crashed.extend((node.life == ProcessState::Down).then_some(node.address));
-                self.paused.extend((node.life == ProcessState::Paused).then_some(node.address));
+        if let Some(node) = tutor.selects(session) {
+            self.selected.insert(node);
+        }
+        self.observe_run(tutor, session);
+        if let Some(comparison) = &tutor.compared_runs {
+            for run in &comparison.others {
+                self.observe_run(tutor, &run.session);
             }
-            let values = tutor.metric_readings(session).into_iter();
-            self.measured.extend(values.filter_map(|reading| match reading.value {
-                MetricValue::Count(count) => Some(Quantity::Plain(count as f64)),
-                MetricValue::Duration(span) => Some(Quantity::Millis((span.0 / 1_000) as f64)),
-                MetricValue::Pending => None,
-            }));
+        }
+    }
+
+    fn observe_run(&mut self, tutor: &Tutor, session: &Session) {
+        let snapshot = session.scene();
+        self.node_count = self.node_count.max(snapshot.nodes.len());
+        self.members.extend((1..=snapshot.clients).map(Address::Client));
+        self.members.extend((1..=snapshot.monitors).map(Address::Monitor));
+
+        for node in &snapshot.nodes {
+            let status = &node.glance;
+            self.members.insert(node.address);
+            self.epochs.insert(status.epoch);
+            if status.role.leads() {
+                self.leaders.insert(node.address);
+            }
+            if node.life == ProcessState::Down {
+                self.crashed.insert(node.address);
+            } else if node.life == ProcessState::Paused {
+                self.paused.insert(node.address);
+            }
+        }
+
+        for reading in tutor.metric_readings(session) {
+            self.measured.push(match reading.value {
+                MetricValue::Count(count) => Quantity::Plain(count as f64),
+                MetricValue::Duration(span) => Quantity::Millis((span.0 / 1_000) as f64),
+                MetricValue::Pending => continue,
+            });
         }
     }
 
@@ -106,55 +135,72 @@ impl Facts {
 
 /// Lists the hard-coded node names and numbers in the lesson's texts that its runs contradict.
 pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
-    let mut facts = vec![Facts::default(); lesson.beats.len()];
+    let mut facts_by_step = vec![Facts::default(); lesson.steps().len()];
     visit_pages::visit_all_pages(lesson, &mut |tutor, session| {
-        facts[tutor.step_index].observe(tutor, session);
+        facts_by_step[tutor.step_index].observe(tutor, session);
     });
+    // Skip lessons about an incident: their numbers are checked separately, against the incident's
+    // sources.
+    if lesson.scenario.incident().is_some() {
+        return Vec::new();
+    }
+
     let mut problems = Vec::new();
     for (path, text) in texts(lesson) {
-        let [Field("beats"), Item(at), rest @ ..] = &path[..] else { continue };
-        // Skip lessons about an incident: their numbers are checked separately, against the
-        // incident's sources.
-        let is_incident = lesson.scenario.incident().is_some();
-        if !facts[*at].shows_run || is_incident || is_wrong_option(&lesson.beats[*at], rest) {
+        // A text outside the steps, such as the lesson's goal, has no run to check against.
+        let &[Field("beats"), Item(step_index), ref path_in_step @ ..] = &path[..] else {
+            continue;
+        };
+        let step = &lesson.steps()[step_index];
+        let step_facts = &facts_by_step[step_index];
+        if !step_facts.shows_run || is_wrong_option(step, path_in_step) {
             continue;
         }
+
         // A `Predict` step's text describes events that happen in later steps. Check it against
         // what is observed from this step up to the `Explain` step that reveals the outcome.
-        let last = lesson.explain_step_index(*at).unwrap_or(*at);
-        let facts = facts[*at..=last].iter().fold(facts[*at].clone(), Facts::merge);
-        let known = [quotable_numbers(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();
+        let last = lesson.explain_step_index(step_index).unwrap_or(step_index);
+        let facts = facts_by_step[step_index..=last].iter().fold(step_facts.clone(), Facts::merge);
+        let mut known = quotable_numbers(lesson, step);
+        known.extend(&facts.measured);
+
         let words = words(text);
         for index in 0..words.len() {
-            let found = check_address(&words, index, &facts)
+            let mismatch = check_address(&words, index, &facts)
                 .or_else(|| check_number(&words, index, &facts, &known));
-            problems.extend(found.map(|(message, expected)| Problem::at(&path, message, expected)));
+            if let Some(Mismatch { message, expected }) = mismatch {
+                problems.push(Problem::at(&path, message, expected));
+            }
         }
     }
     problems
 }
 
+/// Returns whether `path` leads to the text of a wrong option, which is meant to be false.
 fn is_wrong_option(step: &LessonStep, path: &[Step]) -> bool {
     let [Field("options"), Item(index), Field("text")] = path else { return false };
     step.asked().is_some_and(|asked| matches!(asked.options[*index], Choice::Wrong { .. }))
 }
 
-type Finding = (String, String);
+/// A word of the text that the run contradicts.
+struct Mismatch {
+    message: String,
+    expected: String,
+}
 
 /// If `words[index]` names a node, client or monitor, checks that it exists and that claims about
 /// it, such as "n1 is the leader", are true in the run.
-fn check_address(words: &[String], index: usize, facts: &Facts) -> Option<Finding> {
-    let who = address(&words[index])?;
-    let list = |members: &BTreeSet<Address>| {
-        let names: Vec<String> = members.iter().map(Address::to_string).collect();
-        if names.is_empty() { "none".to_owned() } else { names.join(", ") }
-    };
-    if !facts.members.contains(&who) {
-        return Some((format!("there is no `{who}` in this step's run"), list(&facts.members)));
+fn check_address(words: &[String], index: usize, facts: &Facts) -> Option<Mismatch> {
+    let node = address(&words[index])?;
+    if !facts.members.contains(&node) {
+        let message = format!("there is no `{node}` in this step's run");
+        return Some(Mismatch { message, expected: list_addresses(&facts.members) });
     }
-    let after: Vec<&str> = words[index + 1..].iter().map(String::as_str).collect();
-    let before = index.checked_sub(1).map(|before| words[before].as_str());
-    let (claim, true_of) = match after[..] {
+
+    let following: Vec<&str> = words[index + 1..].iter().map(String::as_str).collect();
+    let follows_role = index > 0 && LEADING_ROLES.contains(&words[index - 1].as_str());
+    // Recognise a claim about the node, and look up the nodes of which that claim is true.
+    let (claim, true_of) = match following[..] {
         ["is", "the", "new", role, ..] | ["is" | "became", "the", role, ..] | ["the", role, ..]
             if LEADING_ROLES.contains(&role) =>
         {
@@ -164,21 +210,31 @@ fn check_address(words: &[String], index: usize, facts: &Facts) -> Option<Findin
         ["has", "crashed", ..] | ["is", "down", ..] => ("crashed", &facts.crashed),
         ["is", "paused", ..] => ("paused", &facts.paused),
         ["is", "selected", ..] => ("selected", &facts.selected),
-        _ if before.is_some_and(|role| LEADING_ROLES.contains(&role)) => {
-            ("the leader", &facts.leaders)
-        }
+        _ if follows_role => ("the leader", &facts.leaders),
         _ => return None,
     };
-    (!true_of.contains(&who)).then(|| {
-        let expected = format!("a node that is {claim} here: {}", list(true_of));
-        (format!("`{who}` is not {claim} in this step's run"), expected)
+    if true_of.contains(&node) {
+        return None;
+    }
+    Some(Mismatch {
+        message: format!("`{node}` is not {claim} in this step's run"),
+        expected: format!("a node that is {claim} here: {}", list_addresses(true_of)),
     })
 }
 
+fn list_addresses(addresses: &BTreeSet<Address>) -> String {
+    if addresses.is_empty() { "none".to_owned() } else { addresses.iter().join(", ") }
+}
+
+/// Parses a number such as `three`, `0.5` or `1,500`.
 fn parse_number(word: &str) -> Option<f64> {
-    let spelled = NUMBER_WORDS.iter().position(|known| *known == word).map(|number| number as f64);
-    let is_numeral = word.starts_with(|first: char| first.is_ascii_digit());
-    spelled.or_else(|| word.replace(',', "").parse().ok().filter(|_| is_numeral))
+    if let Some(number) = NUMBER_WORDS.iter().position(|spelled| *spelled == word) {
+        return Some(number as f64);
+    }
+    if !word.starts_with(|first: char| first.is_ascii_digit()) {
+        return None;
+    }
+    word.replace(',', "").parse().ok()
 }
 
 fn in_millis(value: f64, unit: &str) -> Option<Quantity> {
@@ -196,34 +252,41 @@ fn check_number(
     index: usize,
     facts: &Facts,
     known: &[Quantity],
-) -> Option<Finding> {
-    let word = |index: usize| words.get(index).map_or("", String::as_str);
-    let (numeral, is_percent) =
-        word(index).strip_suffix('%').map_or((word(index), false), |n| (n, true));
+) -> Option<Mismatch> {
+    let word_at = |index: usize| words.get(index).map_or("", String::as_str);
+    let word = word_at(index);
+    let numeral = word.strip_suffix('%').unwrap_or(word);
     let number = parse_number(numeral)?;
     // Find the number's unit. In a range such as "150 to 300 ms", it follows the second number.
-    let unit = word(if word(index + 1) == "to" { index + 3 } else { index + 1 });
-    let is_known = |quantity: Quantity| known.iter().any(|known| is_same(*known, quantity));
-    let before = index.checked_sub(1).map_or("", word);
+    let unit = if word_at(index + 1) == "to" { word_at(index + 3) } else { word_at(index + 1) };
+    let before = index.checked_sub(1).map_or("", word_at);
+
+    let is_known = |quantity: Quantity| known.iter().any(|other| is_same(*other, quantity));
     let (quoted, is_true) = if let Some(duration) = in_millis(number, unit) {
         (format!("{numeral} {unit}"), is_known(duration))
     } else if matches!(before, "term" | "epoch" | "view") && numeral.parse::<u64>().is_ok() {
         (format!("{before} {numeral}"), facts.epochs.contains(&(number as u64)))
     } else if matches!(unit, "nodes" | "replicas" | "servers") {
+        // The text may be about some of the nodes, so any count up to the cluster size is fine.
         let is_possible = number <= facts.node_count as f64;
         (format!("{numeral} {unit}"), is_possible || is_known(Quantity::Nodes(number)))
-    } else if is_percent {
+    } else if word.ends_with('%') {
+        // A setting may give 30% as either 30 or 0.3.
         let shares = [number, number / 100.0].map(Quantity::Plain);
-        (word(index).to_owned(), shares.into_iter().any(is_known))
+        (word.to_owned(), shares.into_iter().any(is_known))
     } else {
         // Do not check numbers below 10, which are usually keyboard keys or list numbers, or
         // numbers that look like years.
         let is_exempt = number < 10.0 || (1950.0..2100.0).contains(&number);
         (numeral.to_owned(), is_exempt || is_known(Quantity::Plain(number)))
     };
-    (!is_true).then(|| {
-        let expected = "the run's own value, a placeholder, or an entry in the lesson's `figures`";
-        (format!("`{quoted}` is no setting or measurement of this step's run"), expected.to_owned())
+    if is_true {
+        return None;
+    }
+    let expected = "the run's own value, a placeholder, or an entry in the lesson's `figures`";
+    Some(Mismatch {
+        message: format!("`{quoted}` is no setting or measurement of this step's run"),
+        expected: expected.to_owned(),
     })
 }
 
@@ -231,7 +294,7 @@ fn is_same(one: Quantity, other: Quantity) -> bool {
     match (one, other) {
         (Quantity::Plain(a), Quantity::Plain(b))
         | (Quantity::Millis(a), Quantity::Millis(b))
-        | (Quantity::Nodes(a), Quantity::Nodes(b)) => (a - b).abs() < 1e-6,
+        | (Quantity::Nodes(a), Quantity::Nodes(b)) => (a - b).abs() < ROUNDING_TOLERANCE,
         _ => false,
     }
 }
@@ -239,15 +302,33 @@ fn is_same(one: Quantity, other: Quantity) -> bool {
 /// Lists the numbers that a step's text may quote: those in its run's settings, faults and
 /// durations, and those that the lesson declares in `figures`.
 fn quotable_numbers(lesson: &Lesson, step: &LessonStep) -> Vec<Quantity> {
-    let scene = step.scene();
-    let world = scene.and_then(|scene| scene.scenario.as_ref()).unwrap_or(&lesson.scenario);
-    let mut sources = vec![write_ron(world.scenario())];
-    if let Some(scene) = scene {
-        sources.push(write_ron(&(&scene.faults, scene.at, scene.until)));
-    }
-    for step in scene.map_or(&lesson.beats[..], |_| std::slice::from_ref(step)) {
-        sources.extend(step.probes().iter().map(|probe| write_ron(&(&probe.with, &probe.change))));
-        sources.push(match step {
+    let mut texts = settings_as_ron(lesson, step);
+    // Write a figure such as `1,500 ms` as a setting would be written: `1500ms`.
+    texts.extend(lesson.figures.iter().map(|figure| figure.replace([' ', ','], "")));
+
+    // Split into tokens such as `0.5` and `150ms..300ms`, and then split the ranges.
+    let tokens =
+        texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '.'));
+    tokens.flat_map(|token| token.split("..")).filter_map(parse_quantity).collect()
+}
+
+/// Serialises everything that configures a step's run, so that its numbers can be read off the
+/// text.
+fn settings_as_ron(lesson: &Lesson, step: &LessonStep) -> Vec<String> {
+    let mut texts = Vec::new();
+    // A question's separate run is independent of the other steps.
+    let steps_of_run = if let Some(scene) = step.scene() {
+        texts.push(write_ron(scene.base_scenario(lesson)));
+        texts.push(write_ron(&(&scene.faults, scene.at, scene.until)));
+        std::slice::from_ref(step)
+    } else {
+        texts.push(write_ron(lesson.scenario()));
+        lesson.steps()
+    };
+
+    for step in steps_of_run {
+        texts.extend(step.probes().iter().map(|probe| write_ron(&(&probe.with, &probe.change))));
+        texts.push(match step {
             LessonStep::Do(task) => write_ron(&(&task.keys, &task.goal, &task.solutions)),
             LessonStep::Watch(watch) => write_ron(&watch.until),
             LessonStep::Compare(compare) => write_ron(&(&compare.runs, &compare.until)),
@@ -255,11 +336,7 @@ fn quotable_numbers(lesson: &Lesson, step: &LessonStep) -> Vec<Quantity> {
             _ => continue,
         });
     }
-    let declared = lesson.figures.iter().map(|figure| figure.replace([' ', ','], ""));
-    let texts: Vec<String> = sources.into_iter().flatten().chain(declared).collect();
-    let tokens =
-        texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '.'));
-    tokens.flat_map(|token| token.split("..")).filter_map(parse_quantity).collect()
+    texts.into_iter().filter_map(Result::ok).collect()
 }
 
 /// Parses a number with an optional unit, such as `150ms`, `0.5` or `7nodes`.

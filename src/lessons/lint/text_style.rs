@@ -1,8 +1,9 @@
 //! Style checks for lesson text. They produce warnings, never errors.
 
-use super::word_counts;
+use itertools::Itertools;
+
+use super::{WordCount, count_words, word_counts};
 use crate::lab::parse::source_map::Step;
-use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
 use crate::lessons::format::extract_text::texts;
 use crate::lessons::parse_lesson::read_with_problems;
@@ -50,57 +51,64 @@ pub fn advice(name: &str, text: &str) -> Vec<Report> {
     if crate::lessons::version::is_course_lesson(text) {
         return Vec::new();
     }
-    let Ok((lesson, mistakes)) = read_with_problems(name, text) else { return Vec::new() };
+    let Ok((lesson, errors)) = read_with_problems(name, text) else { return Vec::new() };
+
     let mut problems = Vec::new();
-    for (k, field, words) in word_counts(&lesson) {
+    for WordCount { path, words } in word_counts(&lesson) {
         if words > STEP_WORDS_MAX {
-            let path = [Field("beats"), Item(k), Field(field)];
             let message = format!("{words} words are too many for one step");
             let expected = format!("at most {STEP_WORDS_MAX} words, or two steps");
             problems.push(Problem::at(&path, message, expected));
         }
     }
     for (path, text) in texts(&lesson) {
-        problems.extend(check_phrases(&path, text).chain(check_sentences(&path, text)));
+        check_phrases(&path, text, &mut problems);
+        check_sentences(&path, text, &mut problems);
     }
-    if !lesson.is_strict() && mistakes.is_empty() {
+    // A strict lesson (version 2) gets these problems as errors from `lint` instead. The check
+    // plays the lesson, so the lesson must be valid.
+    if !lesson.is_strict() && errors.is_empty() {
         problems.extend(super::hard_coded_values::check(&lesson));
     }
     problems.into_iter().map(|problem| problem.warning(name, text)).collect()
 }
 
-fn check_phrases<'a>(path: &'a [Step], text: &str) -> impl Iterator<Item = Problem> + use<'a> {
+fn check_phrases(path: &[Step], text: &str, problems: &mut Vec<Problem>) {
     let text = text.to_lowercase();
-    let found = DISCOURAGED_PHRASES.iter().filter(move |(phrase, _)| text.contains(phrase));
-    found.map(move |(phrase, better)| {
-        Problem::at(path, format!("avoid the phrase `{phrase}`"), format!("a rewrite: {better}"))
-    })
+    for (phrase, better) in DISCOURAGED_PHRASES {
+        if text.contains(phrase) {
+            let message = format!("avoid the phrase `{phrase}`");
+            problems.push(Problem::at(path, message, format!("a rewrite: {better}")));
+        }
+    }
 }
 
-fn check_sentences<'a>(path: &'a [Step], text: &'a str) -> impl Iterator<Item = Problem> + use<'a> {
-    let ends = |c: char| matches!(c, '.' | '!' | '?' | ':' | ';' | '\n');
-    let mut rest = text;
-    let sentences = std::iter::from_fn(move || {
-        if rest.is_empty() {
-            return None;
+fn check_sentences(path: &[Step], text: &str, problems: &mut Vec<Problem>) {
+    const QUOTED_WORDS: usize = 4;
+    for sentence in sentences(text) {
+        let words = count_words(sentence);
+        if words > SENTENCE_WORDS_MAX {
+            let opening = sentence.split_whitespace().take(QUOTED_WORDS).join(" ");
+            let message = format!("the sentence `{opening} …` has {words} words");
+            problems.push(Problem::at(path, message, format!("at most {SENTENCE_WORDS_MAX}")));
         }
+    }
+}
+
+/// Splits a text into sentences. The last one may be empty.
+fn sentences(text: &str) -> Vec<&str> {
+    let mut sentences = Vec::new();
+    let mut start = 0;
+    for (position, punctuation) in text.match_indices(['.', '!', '?', ':', ';', '\n']) {
+        let end = position + punctuation.len();
         // A period inside a number (`1.970`) or a placeholder (`{crash.time}`) does not end the
         // sentence.
-        let last = rest.char_indices().find(|(at, c)| {
-            let after = rest[at + c.len_utf8()..].chars().next();
-            ends(*c) && after.is_none_or(|next| next.is_whitespace() || matches!(next, '"' | '*'))
-        });
-        let end = last.map_or(rest.len(), |(at, c)| at + c.len_utf8());
-        let (sentence, after) = rest.split_at(end);
-        rest = after;
-        Some(sentence)
-    });
-    sentences.filter_map(move |sentence| {
-        let words = sentence.split_whitespace().count();
-        let begin: Vec<&str> = sentence.split_whitespace().take(4).collect();
-        (words > SENTENCE_WORDS_MAX).then(|| {
-            let message = format!("the sentence `{} …` has {words} words", begin.join(" "));
-            Problem::at(path, message, format!("at most {SENTENCE_WORDS_MAX}"))
-        })
-    })
+        let next = text[end..].chars().next();
+        if next.is_none_or(|next| next.is_whitespace() || matches!(next, '"' | '*')) {
+            sentences.push(&text[start..end]);
+            start = end;
+        }
+    }
+    sentences.push(&text[start..]);
+    sentences
 }

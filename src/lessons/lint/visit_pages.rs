@@ -1,33 +1,34 @@
 //! Visits every page that a learner can see, for text and layout checks.
+//!
+//! One playthrough with the right answers moves from step to step. At each step, copies of the
+//! tutor (the lesson's state machine) and of its run try the other inputs.
 
-use super::autoplay;
-use super::autoplay::{Answers, Choices, Transcript};
+use super::autoplay::{Answers, Autoplayer, Choices};
 use crate::lab::Session;
-use crate::lessons::format::{Lesson, LessonStep, Tag};
+use crate::lessons::format::{Lesson, Tag};
 use crate::lessons::page_content::Input;
-use crate::lessons::progress::{Answer, LessonProgress};
+use crate::lessons::progress::Answer;
 use crate::lessons::tutor::{CONFIDENCE_MAX, Tutor};
 
 /// Plays a lesson and calls `visit` on every page that it can show: the start and end of each step,
 /// its hints and experiments, and the feedback for each answer.
 pub(crate) fn visit_all_pages(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
-    let (mut tutor, mut session) =
-        Tutor::start_unshuffled(lesson.clone(), LessonProgress::default());
-    tutor.simulates_ahead = false;
-    let choices = Choices { answers: Answers::Right, solution: 0 };
+    let mut player = Autoplayer::new(lesson, Choices { answers: Answers::Right, solution: 0 });
     loop {
-        let at = tutor.step_index;
-        visit_alternative_pages(tutor.clone(), session.clone(), visit);
-        if tutor.is_finished
-            || !autoplay::play_step(&mut tutor, &mut session, choices, &mut Transcript::default())
-        {
+        visit_alternative_pages(player.tutor.clone(), player.session.clone(), visit);
+        if player.tutor.is_over() {
             return;
         }
-        if tutor.step_index == at {
-            visit(&tutor, &session);
-            if tutor.step(&mut session, Input::Next).is_err() {
-                return;
-            }
+        if player.play_step().is_break() {
+            return;
+        }
+        // Answering a prediction moves on to the next step by itself.
+        if player.has_left_step() {
+            continue;
+        }
+        visit(&player.tutor, &player.session);
+        if player.tutor.step(&mut player.session, Input::Next).is_err() {
+            return;
         }
     }
 }
@@ -40,8 +41,11 @@ fn visit_alternative_pages(
     visit: &mut dyn FnMut(&Tutor, &Session),
 ) {
     visit(&tutor, &session);
-    let (at, step) = (tutor.step_index, tutor.current_step().clone());
+
+    // Reveal everything that the learner can ask for before answering.
+    let step = tutor.current_step().clone();
     while tutor.step(&mut session, Input::Hint).is_ok() {}
+    // A comparison asks its question only once its runs have stopped.
     if tutor.is_comparison_running() && step.asked().is_some() {
         let _ = tutor.step(&mut session, Input::Skip);
     }
@@ -49,26 +53,45 @@ fn visit_alternative_pages(
         let _ = tutor.step(&mut session, Input::Probe(probe));
     }
     visit(&tutor, &session);
-    if let LessonStep::Explain(explain) = &step
-        && let Some(prediction) = explain.compares.as_ref().and_then(|it| tutor.lesson.question(it))
-    {
-        for (index, option) in prediction.options.iter().enumerate() {
-            let answer =
-                Answer { choice: Some(index), right: option.is_right(), ..Answer::default() };
-            let mut tutor = tutor.clone();
-            tutor.answers.insert(prediction.name.clone(), answer);
-            visit(&tutor, &session);
+
+    visit_prediction_feedback(&tutor, &session, visit);
+    if step.is_question() {
+        // A question without options of its own offers fault, error and failure (`Tag`).
+        let option_count = step.asked().map_or(Tag::ALL.len(), |question| question.options.len());
+        for option in 0..option_count {
+            visit_answer_pages(tutor.clone(), session.clone(), option, visit);
         }
     }
-    let options = step.asked().map_or(Tag::ALL.len(), |asked| asked.options.len());
-    for digit in (1..=options as u8).filter(|_| step.is_question()) {
-        let (mut tutor, mut session) = (tutor.clone(), session.clone());
-        for input in [Input::Digit(digit), Input::Digit(CONFIDENCE_MAX), Input::Skip] {
-            if tutor.step(&mut session, input).is_ok() && tutor.step_index == at {
-                visit(&tutor, &session);
-            } else {
-                break;
-            }
+}
+
+/// If the current step reveals the outcome of a prediction, visits it for each possible prediction.
+fn visit_prediction_feedback(
+    tutor: &Tutor,
+    session: &Session,
+    visit: &mut dyn FnMut(&Tutor, &Session),
+) {
+    let Some(prediction) = tutor.revealed_prediction() else { return };
+    for (index, option) in prediction.options.iter().enumerate() {
+        let answer = Answer { choice: Some(index), right: option.is_right(), ..Answer::default() };
+        let mut tutor = tutor.clone();
+        tutor.answers.insert(prediction.name.to_owned(), answer);
+        visit(&tutor, session);
+    }
+}
+
+/// Chooses an option, gives a confidence and skips to the outcome, visiting the page after each.
+fn visit_answer_pages(
+    mut tutor: Tutor,
+    mut session: Session,
+    option: usize,
+    visit: &mut dyn FnMut(&Tutor, &Session),
+) {
+    let step_index = tutor.step_index;
+    for input in [Input::choose(option), Input::Digit(CONFIDENCE_MAX), Input::Skip] {
+        let result = tutor.step(&mut session, input);
+        if result.is_err() || tutor.step_index != step_index {
+            return;
         }
+        visit(&tutor, &session);
     }
 }

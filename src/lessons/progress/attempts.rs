@@ -1,9 +1,18 @@
 //! The answers and the result of each attempt at a lesson.
 //!
-//! They are saved as answers with keys that no step can have, so the file format stays the same:
-//! `attempt:2` is the result of the second attempt, and `attempt:2:NAME` one of its answers. The
-//! answers of the first attempt have the names of their steps. `attempt:2:retry:0` is the first answer
-//! of the retry after the second attempt.
+//! All are saved in the map of answers, under keys that no step can have, so that the file format
+//! stays the same:
+//!
+//! | Key | Holds |
+//! |---|---|
+//! | `NAME` | The first answer to the step `NAME`, normally from the first attempt |
+//! | `attempt:2:NAME` | The answer to that step in the second attempt |
+//! | `attempt:2` | Present if the second attempt failed |
+//! | `attempt:2:retry:0` | The first answer in the *retry*: more questions after that attempt |
+//! | `attempt:0:salt`, `attempt:0:passed` | Data about no particular attempt: see the constants |
+//!
+//! An entry that is not a real answer is still stored as an [`Answer`]. For example, the salt is in
+//! its `choice`.
 
 use std::collections::BTreeMap;
 
@@ -21,35 +30,42 @@ fn result_key(attempt: u32) -> String {
     format!("{PREFIX}{attempt}")
 }
 
+fn is_result_key(key: &str) -> bool {
+    key.strip_prefix(PREFIX).is_some_and(|attempt| !attempt.contains(':'))
+}
+
 fn retry_key(attempt: u32, index: usize) -> String {
     format!("{}{RETRY}{index}", result_key(attempt))
 }
 
-/// The key of the number that makes one learner's exams differ from another's. No attempt has the
-/// number 0.
+/// The key of the *salt*, a random number that makes one learner's exams differ from another's. No
+/// attempt has the number 0.
 const SALT: &str = "attempt:0:salt";
-/// The key of a pass that a failure of the same attempt would hide: in a retry, or in another window.
+/// The key that records a pass if the same attempt is also saved as failed. That happens when the
+/// learner passes in a retry, or in another window.
 const PASSED: &str = "attempt:0:passed";
+/// Exclusive upper bound of the salt.
 const SALT_MAX: u64 = 1 << 20;
 
 impl LessonProgress {
+    /// Returns the learner's salt, or 0 if they have none.
     pub(crate) fn salt(&self) -> u32 {
-        self.answers
-            .get(SALT)
-            .and_then(|it| it.choice)
-            .map_or(0, |it| (it as u64 % SALT_MAX) as u32)
+        let stored = self.answers.get(SALT).and_then(|answer| answer.choice);
+        stored.map_or(0, |salt| (salt as u64 % SALT_MAX) as u32)
     }
 
-    /// Gives the learner a salt, unless they have one or are in the middle of an attempt without one.
+    /// Gives the learner a salt, unless they have one or are in the middle of an attempt without
+    /// one.
     pub(crate) fn add_salt(&mut self, random: u64) {
-        if self.place.is_none() {
-            let choice = Some((random % SALT_MAX) as usize);
-            self.answers.entry(SALT.to_owned()).or_insert(Answer {
-                choice,
-                right: true,
-                ..Answer::default()
-            });
+        // The salt selects the exam's questions, so it must not change while there is a resume
+        // point (`place`).
+        let is_mid_attempt = self.place.is_some();
+        if is_mid_attempt {
+            return;
         }
+        let salt = (random % SALT_MAX) as usize;
+        let stored = Answer { choice: Some(salt), right: true, ..Answer::default() };
+        self.answers.entry(SALT.to_owned()).or_insert(stored);
     }
 
     /// Returns the number of the attempt in progress, from 1.
@@ -59,10 +75,12 @@ impl LessonProgress {
 
     /// Saves an answer, unless its question has already been answered in that attempt.
     pub(crate) fn record_answer(&mut self, attempt: u32, step: &str, answer: &Answer) {
-        let own = (attempt > 1).then(|| format!("{}:{step}", result_key(attempt)));
-        for key in own.into_iter().chain([step.to_owned()]) {
+        if attempt > 1 {
+            let key = format!("{}:{step}", result_key(attempt));
             self.answers.entry(key).or_insert_with(|| answer.clone());
         }
+        // Any attempt fills the plain key, if the question has never been answered before.
+        self.answers.entry(step.to_owned()).or_insert_with(|| answer.clone());
     }
 
     /// Returns the first answers of the attempt in progress, by step name.
@@ -70,17 +88,22 @@ impl LessonProgress {
         self.answers_of(self.attempt())
     }
 
+    /// Returns the first answers of an attempt, by step name.
     pub(crate) fn answers_of(&self, attempt: u32) -> BTreeMap<String, Answer> {
-        let prefix = format!("{}:", result_key(attempt));
-        let own = self.answers.iter().filter_map(|(key, answer)| {
-            let step = if attempt == 1 { Some(key.as_str()) } else { key.strip_prefix(&prefix) };
-            Some((step.filter(|step| is_step(step))?.to_owned(), answer.clone()))
-        });
-        own.collect()
+        let prefix = if attempt == 1 { String::new() } else { format!("{}:", result_key(attempt)) };
+        let mut answers = BTreeMap::new();
+        for (key, answer) in &self.answers {
+            if let Some(step) = key.strip_prefix(&prefix)
+                && is_step(step)
+            {
+                answers.insert(step.to_owned(), answer.clone());
+            }
+        }
+        answers
     }
 
-    /// Ends the attempt in progress. Only a failure is stored, because the attempts of releases
-    /// without a pass mark count as passed.
+    /// Ends the attempt in progress. Only a failure is stored. Earlier releases had no pass mark
+    /// and stored no result, so their attempts count as passed.
     pub(crate) fn record_result(&mut self, is_pass: bool) {
         if !is_pass {
             self.answers.insert(result_key(self.attempt()), Answer::default());
@@ -90,14 +113,15 @@ impl LessonProgress {
 
     /// Lists whether each answer in the retry of an attempt was right, oldest first.
     pub(crate) fn retry_results(&self, attempt: u32) -> Vec<bool> {
+        // Read indices 0, 1, … up to the first that is absent. The map's size is only a bound.
         let answers =
-            (0..self.answers.len()).map_while(|it| self.answers.get(&retry_key(attempt, it)));
-        answers.map(|it| it.right).collect()
+            (0..self.answers.len()).map_while(|index| self.answers.get(&retry_key(attempt, index)));
+        answers.map(|answer| answer.right).collect()
     }
 
     /// Returns the number of questions that the retries of all attempts have asked.
     pub(crate) fn retry_count(&self) -> usize {
-        self.answers.keys().filter(|it| !is_step(it) && it.contains(RETRY)).count()
+        self.answers.keys().filter(|key| !is_step(key) && key.contains(RETRY)).count()
     }
 
     pub(crate) fn record_retry(&mut self, attempt: u32, right: bool) {
@@ -105,6 +129,7 @@ impl LessonProgress {
         self.answers.insert(key, Answer { right, ..Answer::default() });
     }
 
+    /// Records that the learner has passed, whatever the results of the attempts say.
     pub(crate) fn keep_pass(&mut self) {
         if !self.is_passed() {
             self.answers.insert(PASSED.to_owned(), Answer { right: true, ..Answer::default() });
@@ -113,10 +138,11 @@ impl LessonProgress {
 
     /// Returns whether any attempt has reached the pass mark.
     pub(crate) fn is_passed(&self) -> bool {
-        let is_result =
-            |key: &&String| key.strip_prefix(PREFIX).is_some_and(|it| !it.contains(':'));
-        self.answers.contains_key(PASSED)
-            || self.finished as usize > self.answers.keys().filter(is_result).count()
+        if self.answers.contains_key(PASSED) {
+            return true;
+        }
+        let failed_attempts = self.answers.keys().filter(|key| is_result_key(key)).count();
+        self.finished as usize > failed_attempts
     }
 }
 

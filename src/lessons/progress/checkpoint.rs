@@ -54,11 +54,11 @@ pub struct Step {
 }
 
 impl Step {
-    /// Records the user commands issued since the snapshot `began`, and the current position of
+    /// Records the user commands issued since the snapshot `start`, and the current position of
     /// `session`.
-    pub fn of(began: &Session, session: &Session) -> Step {
-        let new = session.commands().iter().filter(|(at, _)| *at > began.clock());
-        let commands = new.map(|(at, command)| (at.0, command.clone())).collect();
+    pub fn of(start: &Session, session: &Session) -> Step {
+        let issued = session.commands().iter().filter(|(at, _)| *at > start.clock());
+        let commands = issued.map(|(at, command)| (at.0, command.clone())).collect();
         Step { acts: commands, end: Start::of(session) }
     }
 
@@ -77,6 +77,8 @@ pub fn go_on(session: &mut Session, commands: &[Done], end: Start) {
         session.advance_to(Instant(at.saturating_sub(Span::micros(1).0)), u64::MAX);
         session.apply(command.clone());
     }
+    // Execute as many simulation steps as the saved run had. Its clock may have advanced beyond the
+    // last of them, so then catch up with the clock too.
     while session.position().moves < end.moves && session.step() {}
     if session.clock() < end.at() {
         session.advance_to(end.at(), u64::MAX);

@@ -11,13 +11,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use checkpoint::{Done, Start, Step};
+use itertools::Itertools;
 use review_schedule::Due;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::Match;
 #[doc(hidden)]
 pub use crate::compat::types::lessons_progress::*;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant, Span};
 
 /// The newest supported version of the progress file format. Progress that uses no version 2 fields
@@ -108,8 +108,10 @@ impl ResumePoint {
         steps: Vec<Step>,
         marks: BTreeMap<String, KeptMatch>,
     ) -> ResumePoint {
-        let goes_on = steps.iter().zip(starts.iter().skip(1)).all(|(step, next)| step.end == *next);
-        if goes_on {
+        // The run was never rewound if each step ended exactly where the next one started.
+        let next_starts = starts.iter().skip(1);
+        let is_continuous = steps.iter().zip(next_starts).all(|(step, next)| step.end == *next);
+        if is_continuous {
             let commands = steps.into_iter().flat_map(|step| step.acts).collect();
             return ResumePoint { starts, acts: commands, marks, steps: Vec::new() };
         }
@@ -121,13 +123,13 @@ impl ResumePoint {
         if !self.steps.is_empty() {
             return self.steps.clone();
         }
-        let steps = self.starts.windows(2);
-        let step = |lesson_step: &[Start]| {
-            let (start, end) = (lesson_step[0].at_us, lesson_step[1].at_us);
-            let commands = self.acts.iter().filter(|(at, _)| *at > start && *at <= end);
-            Step { acts: commands.cloned().collect(), end: lesson_step[1] }
-        };
-        steps.map(step).collect()
+        // Split the flat list of commands at the times at which the steps started.
+        let mut steps = Vec::new();
+        for (start, end) in self.starts.iter().tuple_windows() {
+            let commands = self.acts.iter().filter(|(at, _)| *at > start.at_us && *at <= end.at_us);
+            steps.push(Step { acts: commands.cloned().collect(), end: *end });
+        }
+        steps
     }
 }
 
@@ -151,7 +153,7 @@ const fn default_count() -> u32 {
     1
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands it so")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 const fn is_default_count(count: &u32) -> bool {
     *count == 1
 }
@@ -165,10 +167,10 @@ impl From<&Match> for KeptMatch {
 }
 
 impl From<KeptMatch> for Match {
-    fn from(kept: KeptMatch) -> Match {
-        let KeptMatch { record, at_us, who, term, text, took_us, count } = kept;
-        let (record, at) = (EventId(record), Instant(at_us));
-        Match { record, at, who, term, text, took: took_us.map(Span), count }
+    fn from(saved: KeptMatch) -> Match {
+        let KeptMatch { record, at_us, who, term, text, took_us, count } = saved;
+        let took = took_us.map(Span);
+        Match { record: EventId(record), at: Instant(at_us), who, term, text, took, count }
     }
 }
 
@@ -212,6 +214,14 @@ impl fmt::Display for Damage {
 
 impl std::error::Error for Damage {}
 
+fn parse_error(error: &serde_json::Error) -> Damage {
+    let line = error.line();
+    let column = error.column();
+    // The position has its own fields, so remove it from the message.
+    let message = error.to_string().replace(&format!(" at line {line} column {column}"), "");
+    Damage::Broken { line, column, message }
+}
+
 impl Progress {
     /// Parses saved progress.
     ///
@@ -227,25 +237,18 @@ impl Progress {
         if text.len() > BYTES_MAX {
             return Err(Damage::TooLarge(text.len()));
         }
-        let broken = |error: serde_json::Error| Damage::Broken {
-            line: error.line(),
-            column: error.column(),
-            // The position has its own fields.
-            message: error
-                .to_string()
-                .replace(&format!(" at line {} column {}", error.line(), error.column()), ""),
-        };
-        let Version { version } = serde_json::from_str(text).map_err(broken)?;
+        let Version { version } =
+            serde_json::from_str(text).map_err(|error| parse_error(&error))?;
         if version > VERSION {
             return Err(Damage::Newer(version));
         }
-        serde_json::from_str(text).map_err(broken)
+        serde_json::from_str(text).map_err(|error| parse_error(&error))
     }
 
     /// Serializes the progress as JSON.
     pub fn write(&self) -> String {
-        let is_new = self.lessons.values().any(LessonProgress::needs_version_2);
-        let version = if is_new { VERSION } else { self.version };
+        let needs_version_2 = self.lessons.values().any(LessonProgress::needs_version_2);
+        let version = if needs_version_2 { VERSION } else { self.version };
         let written = Progress { version, lessons: self.lessons.clone() };
         serde_json::to_string_pretty(&written).expect("plain data with names for keys")
     }
@@ -254,9 +257,10 @@ impl Progress {
     /// question, the one in `self` wins.
     pub fn merge(&mut self, other: Progress) {
         for (name, theirs) in other.lessons {
-            match self.lessons.get_mut(&name) {
-                Some(ours) => ours.merge(theirs),
-                None => drop(self.lessons.insert(name, theirs)),
+            if let Some(ours) = self.lessons.get_mut(&name) {
+                ours.merge(theirs);
+            } else {
+                self.lessons.insert(name, theirs);
             }
         }
     }
@@ -265,11 +269,13 @@ impl Progress {
 impl LessonProgress {
     /// Returns whether this progress uses fields that format version 1 lacks.
     fn needs_version_2(&self) -> bool {
-        let is_new = |mark: &KeptMatch| mark.took_us.is_some() || mark.count != 1;
-        let place = self.place.as_ref();
-        !self.due.is_empty()
-            || place
-                .is_some_and(|place| !place.steps.is_empty() || place.marks.values().any(is_new))
+        if !self.due.is_empty() {
+            return true;
+        }
+        let Some(resume_point) = &self.place else { return false };
+        let mut events = resume_point.marks.values();
+        !resume_point.steps.is_empty()
+            || events.any(|event| event.took_us.is_some() || event.count != 1)
     }
 
     /// Merges in other progress for the same lesson.
@@ -284,40 +290,46 @@ impl LessonProgress {
             }
         }
         for (name, due) in other.due {
-            let known = self.due.entry(name).or_insert(due);
-            if due.day > known.day {
-                *known = due;
+            let latest = self.due.entry(name).or_insert(due);
+            if due.day > latest.day {
+                *latest = due;
             }
         }
         self.finished = self.finished.max(other.finished);
+        // The merge may have marked the passed attempt as failed, if it failed in the other save.
         if is_passed {
             self.keep_pass();
         }
+        // Take the resume point, and the lesson hash that belongs to it, from the further save.
         if other.reached > self.reached {
-            (self.reached, self.place, self.lesson) = (other.reached, other.place, other.lesson);
+            self.reached = other.reached;
+            self.place = other.place;
+            self.lesson = other.lesson;
         }
     }
 
-    /// Merges in `now`, the progress of the current attempt. The count of finished lesson steps
-    /// never decreases. The resume point is replaced only if `now` got at least as far as the saved
+    /// Merges in the progress of the current attempt. The count of finished lesson steps never
+    /// decreases. The resume point is replaced only if `current` got at least as far as the saved
     /// progress.
-    pub fn go_on(&mut self, now: LessonProgress) {
-        let (reached, lesson, place) = (now.reached, now.lesson, now.place.clone());
-        self.merge(now);
-        if reached == self.reached {
-            (self.lesson, self.place) = (lesson, place);
+    pub fn go_on(&mut self, current: LessonProgress) {
+        if current.reached >= self.reached {
+            self.lesson = current.lesson;
+            self.place.clone_from(&current.place);
         }
+        self.merge(current);
     }
 
     /// Lists the wrong answers, most confident first, because confident errors are the most readily
     /// corrected (Butterfield and Metcalfe 2001).
     pub fn errors(&self) -> Vec<(&str, &Answer)> {
-        let wrong = self
-            .answers
-            .iter()
-            .filter(|(key, a)| attempts::is_step(key) && !a.right && a.choice.is_some());
-        let mut wrong: Vec<(&str, &Answer)> = wrong.map(|(name, a)| (name.as_str(), a)).collect();
-        wrong.order_by_key(|(_, answer)| std::cmp::Reverse(answer.confidence));
+        let mut wrong = Vec::new();
+        for (key, answer) in &self.answers {
+            let is_skipped = answer.choice.is_none();
+            if attempts::is_step(key) && !answer.right && !is_skipped {
+                wrong.push((key.as_str(), answer));
+            }
+        }
+        wrong.sort_by_key(|(_, answer)| std::cmp::Reverse(answer.confidence));
         wrong
     }
 }

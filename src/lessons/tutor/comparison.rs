@@ -1,17 +1,24 @@
 //! Side-by-side comparison of runs. Each run starts at the same time with its own change, and all
 //! advance in lockstep.
+//!
+//! Copies of the runs are first simulated to the time limit, to learn where the runs diverge and
+//! where they must stop. The runs on screen then play only up to that point.
+//!
+//! The first run is the caller's `Session`, and [`Beside`] holds the others. A step may *hide*
+//! nodes: the learner does not see them, and their events do not count as differences between the
+//! runs.
 
 use super::run_control::command_of;
 use super::{StepState, Tutor};
 use crate::lab::scenario::overrides;
-use crate::lab::session::lockstep_comparison::{Divergence, Shared, is_lived};
+use crate::lab::session::lockstep_comparison::{Shared, is_lived as is_compared};
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{ComparisonRun, Session};
 use crate::lessons::conditions::predicate::{Predicate, Who};
-use crate::lessons::conditions::{Match, PredicateContext, SideRun};
+use crate::lessons::conditions::{Match, SideRun};
 use crate::lessons::format::side_runs::{Compare, Run};
 use crate::lessons::format::{LessonStep, Move};
-use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, Record};
+use crate::sim::{Address, EventId, EventKind, Instant, ProcessState};
 
 /// The state of a side-by-side comparison of runs. The first run is the main session and is not
 /// stored here.
@@ -38,72 +45,145 @@ pub struct Beside {
 }
 
 impl Beside {
+    /// Creates a view of runs that do not advance.
+    fn stopped(
+        names: Vec<String>,
+        others: Vec<ComparisonRun>,
+        hidden: Vec<Address>,
+        now: Instant,
+    ) -> Beside {
+        Beside {
+            names,
+            others,
+            hidden,
+            since: now,
+            stop: now,
+            shared_events: 0,
+            stops_at_divergence: false,
+            has_stopped: true,
+            stop_never_reached: false,
+        }
+    }
+
     /// Returns a sentence that says up to what time the compared runs are identical.
     pub fn told(&self, now: Instant) -> String {
         if self.has_stopped && self.stops_at_divergence {
             return format!("The runs are identical: {} events.", self.shared_events);
         }
-        let events =
-            self.others.iter().map(|comparison| comparison.shared.events).min().unwrap_or_default();
-        let parting = self.others.iter().filter_map(|comparison| comparison.shared.parting);
-        match parting.map(|parting| parting.at).filter(|at| *at < now).min() {
-            // Return an empty string if the runs have no events in common, which happens when their
-            // settings differ.
-            _ if events == 0 => String::new(),
-            Some(at) => format!("The runs are the same until {at}."),
-            None => "The runs are the same so far.".to_owned(),
+        let shared_events = self.others.iter().map(|run| run.shared.events).min().unwrap_or(0);
+        // The runs have no events in common when their settings differ.
+        if shared_events == 0 {
+            return String::new();
         }
+        let divergences = self.others.iter().filter_map(|run| run.shared.parting);
+        match divergences.map(|divergence| divergence.at).min() {
+            Some(at) if at < now => format!("The runs are the same until {at}."),
+            _ => "The runs are the same so far.".to_owned(),
+        }
+    }
+}
+
+/// Copies of the compared runs, simulated to the time limit.
+struct Preview {
+    /// Start time of the comparison.
+    since: Instant,
+    /// The nodes that are left out of the comparison.
+    hidden: Vec<Address>,
+    runs: Vec<Session>,
+    /// For each run, its first trace record after its scripted actions.
+    first_records: Vec<EventId>,
+    /// For each run after the first, what it shares with the first.
+    shared: Vec<Shared>,
+}
+
+impl Preview {
+    fn simulate(runs: &[Session], since: Instant, end: Instant, hidden: Vec<Address>) -> Preview {
+        let first_records = runs.iter().map(Session::next_record).collect();
+        let mut runs = runs.to_vec();
+        for run in &mut runs {
+            run.advance_to(end, u64::MAX);
+        }
+        let mut shared = Vec::new();
+        for run in &runs[1..] {
+            let mut comparison = ComparisonRun::new(run.clone(), hidden.clone(), since);
+            comparison.follow(&runs[0], u64::MAX);
+            shared.push(comparison.shared);
+        }
+        Preview { since, hidden, runs, first_records, shared }
+    }
+
+    /// Returns the time of the last event before the runs diverge, or `None` if they never do.
+    fn last_shared_time(&self) -> Option<Instant> {
+        let divergences = self.shared.iter().filter_map(|shared| shared.parting);
+        let mut differs_at = divergences.map(|divergence| divergence.at).min()?;
+        // If the lesson hides a node, also stop before that node restarts or resumes. The runs
+        // already differ at that moment, even though the node has sent nothing yet.
+        for run in &self.runs {
+            if let Some(resumed_at) = first_resume_time(run, &self.hidden, self.since) {
+                differs_at = differs_at.min(resumed_at);
+            }
+        }
+        let last_shared = self.runs[0]
+            .newest_records()
+            .find(|record| record.at < differs_at && is_compared(record, &self.hidden))?;
+        Some(last_shared.at)
     }
 }
 
 /// Creates one run of a `Compare` step: a copy of `base` at its current time, with the settings and
 /// actions of `run` applied.
 pub(crate) fn create_comparison_run(run: &Run, base: &Session) -> Session {
+    // Changed settings apply from time zero, so the run is simulated again. `as_written` turns
+    // `base` into a scenario that includes the learner's commands.
     let changed = run.with.as_ref().and_then(|with| overrides::set(&as_written(base), with).ok());
     let mut session = match changed {
         Some(scenario) => Session::new(scenario, base.seed()).in_lesson(),
         None => base.clone(),
     };
     session.advance_to(base.clock(), u64::MAX);
-    run.change.iter().for_each(|change| apply_scripted_action(&mut session, change));
+    for action in &run.change {
+        apply_scripted_action(&mut session, action);
+    }
     session
 }
 
 /// Applies one scripted action to a session. Key presses are ignored, because only tasks define key
 /// bindings.
-pub(crate) fn apply_scripted_action(session: &mut Session, change: &Move) {
-    match change {
-        Move::Wait(span) => {
-            session.advance_to(session.clock() + *span, u64::MAX);
-        }
-        other => drop(command_of(other, &[], None).map(|command| session.apply(command))),
+pub(crate) fn apply_scripted_action(session: &mut Session, action: &Move) {
+    if let Move::Wait(duration) = action {
+        session.advance_to(session.clock() + *duration, u64::MAX);
+    } else if let Some(command) = command_of(action, &[], None) {
+        session.apply(command);
     }
 }
 
 impl Tutor {
     /// Returns the runs to display side by side, if any.
     pub fn beside(&self) -> Option<&Beside> {
+        let comparison = self.compared_runs.as_ref()?;
         // A question that hides nodes uses the side-by-side view with only one run. Once the
         // question is answered, return `None`, so that the normal view reveals those nodes.
-        let is_revealed = |beside: &Beside| beside.others.is_empty() && !self.asks();
-        self.compared_runs
-            .as_ref()
-            .filter(|beside| self.saved_run.is_none() && !is_revealed(beside))
+        let is_revealed = comparison.others.is_empty() && !self.has_open_question();
+        if is_revealed || self.is_free_play() { None } else { Some(comparison) }
     }
 
     /// Returns whether the current lesson step has a question that the learner has yet to answer.
     /// Until they do, the screen hides the correctness checkers' verdicts, which could reveal the
     /// answer.
     pub fn asks(&self) -> bool {
-        let is_open = !matches!(
-            self.step_state,
-            StepState::PlayingOutcome | StepState::Complete | StepState::EventMissed
-        );
-        let is_open = is_open || self.withholds_feedback();
-        let is_open = is_open && !self.is_over() && self.saved_run.is_none();
-        is_open
-            && (self.current_step().asked().is_some()
-                || matches!(self.current_step(), LessonStep::Label(_)))
+        self.has_open_question()
+    }
+
+    /// Returns whether the learner has yet to answer the current step's question. In an exam, a
+    /// question counts as open until its feedback is shown.
+    pub(super) fn has_open_question(&self) -> bool {
+        if self.is_over() || self.is_free_play() {
+            return false;
+        }
+        let step = self.current_step();
+        let has_question = step.asked().is_some() || matches!(step, LessonStep::Label(_));
+        let is_answered = self.is_closed() || self.step_state == StepState::PlayingOutcome;
+        has_question && (!is_answered || self.withholds_feedback())
     }
 
     /// Returns whether the current step asks the learner to predict what will happen next.
@@ -111,26 +191,26 @@ impl Tutor {
         matches!(self.current_step(), LessonStep::Predict(_))
     }
 
-    /// Returns whether the names of the compared runs must be hidden, because they would reveal the
-    /// answer to the open question.
-    fn hides_run_names(&self, beside: &Beside) -> bool {
-        !beside.hidden.is_empty() && self.asks()
-    }
-
     /// Describes how long the side-by-side runs were identical. Returns an empty string while a
     /// question is open.
     pub fn told_beside(&self, now: Instant) -> String {
-        let beside = self.compared_runs.as_ref().filter(|_| !self.asks());
-        beside.map_or_else(String::new, |beside| beside.told(now))
+        match &self.compared_runs {
+            Some(comparison) if !self.has_open_question() => comparison.told(now),
+            _ => String::new(),
+        }
     }
 
     /// Returns the names of the runs, or neutral labels if the names would reveal the answer.
     pub fn names_beside(&self) -> Vec<String> {
-        let Some(beside) = &self.compared_runs else { return Vec::new() };
-        if !self.hides_run_names(beside) || beside.others.is_empty() {
-            return beside.names.iter().map(|name| name.replace('_', " ")).collect();
+        let Some(comparison) = &self.compared_runs else { return Vec::new() };
+        // If a node is hidden, a run's name could say what was done to that node.
+        let hides_names = !comparison.hidden.is_empty()
+            && !comparison.others.is_empty()
+            && self.has_open_question();
+        if !hides_names {
+            return comparison.names.iter().map(|name| name.replace('_', " ")).collect();
         }
-        match beside.names.len() {
+        match comparison.names.len() {
             2 => vec!["the left run".to_owned(), "the right run".to_owned()],
             count => (1..=count).map(|number| format!("run {number}")).collect(),
         }
@@ -138,59 +218,48 @@ impl Tutor {
 
     /// Returns whether side-by-side runs are still advancing towards their stop time.
     pub(crate) fn is_comparison_running(&self) -> bool {
-        self.compared_runs.as_ref().is_some_and(|beside| !beside.has_stopped)
+        self.compared_runs.as_ref().is_some_and(|comparison| !comparison.has_stopped)
     }
 
-    /// Starts the runs of a comparison step. Each is first simulated ahead to find where the runs
-    /// diverge and where they must stop.
-    pub(crate) fn start_comparison(&mut self, session: &mut Session) {
-        let LessonStep::Compare(compare) = self.current_step() else {
-            return self.show_earlier_runs(session);
-        };
-        let (compare, since) = (compare.clone(), session.clock());
+    /// Sets up the side-by-side view, if the step that is being entered uses it.
+    pub(super) fn set_up_side_by_side_view(&mut self, session: &mut Session) {
+        let step = self.current_step();
+        if let LessonStep::Compare(compare) = step {
+            let compare = compare.clone();
+            self.start_comparison(&compare, session);
+        } else if let Some(index) = self.lesson.explained_comparison(self.step_index) {
+            let comparison_step = &self.lesson.steps()[index];
+            self.compared_runs = Some(self.finished_comparison(comparison_step, session.clock()));
+        } else if let Some(selector) = step.scene().and_then(|scene| scene.hide.as_ref()) {
+            // A question that hides nodes shows its single run without them.
+            let names = vec!["what the other nodes observe".to_owned()];
+            let hidden = self.hidden_nodes(session, Some(selector));
+            self.compared_runs = Some(Beside::stopped(names, Vec::new(), hidden, session.clock()));
+        }
+    }
+
+    /// Starts the runs of a comparison step. The first of them replaces `session`.
+    fn start_comparison(&mut self, compare: &Compare, session: &mut Session) {
+        let since = session.clock();
+        let end = since + compare.limit;
+        let hidden = self.hidden_nodes(session, compare.hide.as_ref());
         let mut runs: Vec<Session> =
             compare.runs.iter().map(|run| create_comparison_run(run, session)).collect();
+
+        let preview = Preview::simulate(&runs, since, end, hidden.clone());
+        let stop = self.comparison_stop_time(&compare.until, &preview);
+        let shared_events = preview.shared.iter().map(|shared| shared.events).min().unwrap_or(0);
+        self.record_divergences(compare, &preview);
+
         // Applying a run's scripted actions advances its clock slightly, so the runs' clocks may
         // differ. Take the latest one as the common starting time.
-        let clock = runs.iter().map(Session::clock).max().unwrap_or(since);
-        let hidden = self.hidden_nodes(session, compare.hide.as_ref());
-        let end = since + compare.limit;
-        let begun: Vec<EventId> = runs.iter().map(Session::next_record).collect();
-        let mut ahead = runs.clone();
-        for run in &mut ahead {
-            run.advance_to(end, u64::MAX);
+        let common_start = runs.iter().map(Session::clock).max().unwrap_or(since);
+        for run in &mut runs {
+            run.advance_to(common_start, u64::MAX);
         }
-        let shared: Vec<Shared> = ahead[1..]
-            .iter()
-            .map(|run| {
-                let mut comparison = ComparisonRun::new(run.clone(), hidden.clone(), since);
-                comparison.follow(&ahead[0], u64::MAX);
-                comparison.shared
-            })
-            .collect();
-        let stop = self.comparison_stop_time(&compare, since, (&ahead, &begun), &shared, &hidden);
-        self.record_divergences(&compare, &ahead, &shared);
-        let begun = begun.into_iter().map(|record| (record, since));
-        let ahead = runs.iter_mut().zip(ahead).zip(begun);
-        for (run, ((session, ahead), since)) in compare.runs.iter().zip(ahead) {
-            session.advance_to(clock, u64::MAX);
-            let stop = stop.filter(|stop| *stop < end);
-            let final_state = stop.map_or_else(
-                || ahead.clone(),
-                |stop| {
-                    let mut final_state = session.clone();
-                    final_state.advance_to(stop, u64::MAX);
-                    final_state
-                },
-            );
-            let side_run = SideRun {
-                final_state,
-                session: ahead,
-                since,
-                marks: self.current_run_marks.clone(),
-            };
-            self.side_runs.insert(run.name.clone(), side_run);
-        }
+        let early_stop = stop.filter(|stop| *stop < end);
+        self.save_side_runs(compare, &runs, preview, early_stop);
+
         *session = runs.remove(0);
         let others =
             runs.into_iter().map(|run| ComparisonRun::new(run, hidden.clone(), since)).collect();
@@ -200,89 +269,75 @@ impl Tutor {
             hidden,
             since,
             stop: stop.unwrap_or(end),
-            shared_events: shared.iter().map(|shared| shared.events).min().unwrap_or_default(),
+            shared_events,
             stops_at_divergence: compare.until == Predicate::Parts,
             has_stopped: false,
             stop_never_reached: stop.is_none(),
         });
     }
 
-    fn hidden_nodes(&self, session: &Session, who: Option<&Who>) -> Vec<Address> {
-        let look = self.predicate_context(session);
-        let nodes = session.scene().nodes.into_iter().map(|node| node.address);
-        nodes.filter(|node| who.is_some_and(|who| look.matches_node(who, Some(*node)))).collect()
-    }
-
-    /// Sets up the side-by-side view for a lesson step other than `Compare`. Two kinds of step use
-    /// it. An `Explain` step after a comparison shows the final state of the compared runs. A
-    /// question that hides nodes uses it to show a single run without them.
-    fn show_earlier_runs(&mut self, session: &Session) {
-        let compared =
-            self.lesson.explained_comparison(self.step_index).map(|at| &self.lesson.beats[at]);
-        let hidden = self.current_step().scene().and_then(|scene| scene.hide.as_ref());
-        let (names, others, hidden) = match (compared, hidden) {
-            (Some(LessonStep::Compare(compare)), _) => {
-                let stood =
-                    |run: &Run| self.side_runs.get(&run.name).map(|run| run.final_state.clone());
-                let others = compare.runs.iter().skip(1).filter_map(stood);
-                let comparison = |run| ComparisonRun::new(run, Vec::new(), session.clock());
-                let names = compare.runs.iter().map(|run| run.name.clone()).collect();
-                (names, others.map(comparison).collect(), Vec::new())
-            }
-            (_, Some(who)) => {
-                let names = vec!["what the other nodes observe".to_owned()];
-                (names, Vec::new(), self.hidden_nodes(session, Some(who)))
-            }
-            _ => return,
-        };
-        let (since, stop) = (session.clock(), session.clock());
-        let (shared_events, stops_at_divergence, has_stopped, stop_never_reached) =
-            (0, false, true, false);
-        self.compared_runs = Some(Beside {
-            names,
-            others,
-            hidden,
-            since,
-            stop,
-            shared_events,
-            stops_at_divergence,
-            has_stopped,
-            stop_never_reached,
-        });
-    }
-
-    /// Returns the time at which the compared runs must stop, or `None` if the `until` condition of
-    /// `compare` is never met.
-    fn comparison_stop_time(
-        &self,
+    /// Saves each compared run under its name, so that later steps can search or continue it.
+    ///
+    /// Searches see the run up to the time limit. A step that continues the run starts where the
+    /// playback stopped, which is `early_stop` if that is before the limit.
+    fn save_side_runs(
+        &mut self,
         compare: &Compare,
-        since: Instant,
-        (runs, begun): (&[Session], &[EventId]),
-        shared: &[Shared],
-        hidden: &[Address],
-    ) -> Option<Instant> {
-        match &compare.until {
+        runs: &[Session],
+        preview: Preview,
+        early_stop: Option<Instant>,
+    ) {
+        for (index, at_limit) in preview.runs.into_iter().enumerate() {
+            let final_state = if let Some(stop) = early_stop {
+                let mut run = runs[index].clone();
+                run.advance_to(stop, u64::MAX);
+                run
+            } else {
+                at_limit.clone()
+            };
+            let side_run = SideRun {
+                final_state,
+                session: at_limit,
+                since: (preview.first_records[index], preview.since),
+                marks: self.current_run_events.clone(),
+            };
+            self.side_runs.insert(compare.runs[index].name.clone(), side_run);
+        }
+    }
+
+    fn hidden_nodes(&self, session: &Session, selector: Option<&Who>) -> Vec<Address> {
+        let Some(selector) = selector else { return Vec::new() };
+        let context = self.predicate_context(session);
+        let nodes = session.scene().nodes.into_iter().map(|node| node.address);
+        nodes.filter(|node| context.matches_node(selector, Some(*node))).collect()
+    }
+
+    /// Returns a view of the final state of a `Compare` step's runs, for the step that explains
+    /// them.
+    fn finished_comparison(&self, comparison_step: &LessonStep, now: Instant) -> Beside {
+        let names: Vec<String> = comparison_step.compared_runs().map(str::to_owned).collect();
+        let others = names
+            .iter()
+            .skip(1)
+            .filter_map(|name| self.side_runs.get(name))
+            .map(|run| ComparisonRun::new(run.final_state.clone(), Vec::new(), now))
+            .collect();
+        Beside::stopped(names, others, Vec::new(), now)
+    }
+
+    /// Returns the time at which the compared runs must stop, or `None` if `until` never holds.
+    fn comparison_stop_time(&self, until: &Predicate, preview: &Preview) -> Option<Instant> {
+        match until {
             // Stop before the first event that differs between the runs, because showing it could
             // give away the answer.
-            Predicate::Parts => {
-                let parts = earliest_divergence(shared)?.at;
-                // If the lesson hides a node, also stop before that node restarts or resumes. The
-                // runs already differ at that moment, even though the node has sent nothing yet.
-                let wakes =
-                    runs.iter().filter_map(|run| first_resume_time(run, hidden, since)).min();
-                let until = wakes.unwrap_or(parts).min(parts);
-                let mut before = runs[0].newest_records().filter(|record| record.at < until);
-                before.find(|record| is_lived(record, hidden)).map(|record| record.at)
-            }
-            Predicate::Passed(span) => Some(since + *span),
-            until => {
-                let found = runs.iter().zip(begun).filter_map(|(run, from)| {
-                    let look = PredicateContext::new(run)
-                        .with(&self.current_run_marks)
-                        .beside(&self.side_runs);
-                    until.holds(&look.since(*from, since))
+            Predicate::Parts => preview.last_shared_time(),
+            Predicate::Passed(duration) => Some(preview.since + *duration),
+            _ => {
+                let runs = preview.runs.iter().zip(&preview.first_records);
+                let matches = runs.filter_map(|(run, first_record)| {
+                    until.holds(&self.predicate_context(run).since(*first_record, preview.since))
                 });
-                found.map(|found| found.at).min()
+                matches.map(|found| found.at).min()
             }
         }
     }
@@ -293,20 +348,16 @@ impl Tutor {
     /// For each run except the first, the event has the run's name and marks where it diverges from
     /// the first run. The earliest divergence is also recorded under the first run's name and under
     /// the name of the `Compare` step.
-    fn record_divergences(&mut self, compare: &Compare, runs: &[Session], shared: &[Shared]) {
-        let until = runs.iter().map(Session::clock).min().unwrap_or_default();
-        let told = |shared: &Shared| {
-            let parting = shared.parting;
-            let at = parting.map_or(until, |parting| parting.at);
-            let record = parting.and_then(|parting| parting.records[0]).unwrap_or_default();
-            let text = parting.map_or("the runs never diverge", |_| "the runs diverge").to_owned();
-            Match { record, at, who: None, term: None, text, took: None, count: shared.events }
-        };
-        let all = shared.iter().min_by_key(|shared| shared.parting.map_or(until, |p| p.at));
-        let own = compare.runs.iter().skip(1).map(|run| &run.name).zip(shared);
-        let first = compare.runs.first().map(|run| &run.name).zip(all);
-        for (name, shared) in own.chain(first).chain(all.map(|all| (&compare.name, all))) {
-            self.named_events.insert(name.clone(), told(shared));
+    fn record_divergences(&mut self, compare: &Compare, preview: &Preview) {
+        let end = preview.runs.iter().map(Session::clock).min().unwrap_or_default();
+        let events: Vec<Match> =
+            preview.shared.iter().map(|shared| divergence_event(shared, end)).collect();
+        for (run, event) in compare.runs[1..].iter().zip(&events) {
+            self.named_events.insert(run.name.clone(), event.clone());
+        }
+        if let Some(earliest) = events.iter().min_by_key(|event| event.at) {
+            self.named_events.insert(compare.runs[0].name.clone(), earliest.clone());
+            self.named_events.insert(compare.name.clone(), earliest.clone());
         }
     }
 
@@ -318,18 +369,19 @@ impl Tutor {
         target: Instant,
         moves_max: u64,
     ) -> bool {
-        let Some(beside) = &mut self.compared_runs else { return true };
-        let target = target.min(beside.stop);
+        let Some(comparison) = &mut self.compared_runs else { return true };
+        let target = target.min(comparison.stop);
         let mut arrived = session.advance_to(target, moves_max);
-        for comparison in &mut beside.others {
-            arrived &= comparison.follow(session, moves_max);
+        for run in &mut comparison.others {
+            arrived &= run.follow(session, moves_max);
         }
-        if arrived && session.clock() >= beside.stop {
-            beside.has_stopped = true;
-            let is_missed = beside.stop_never_reached;
-            if is_missed || self.current_step().asked().is_none() {
-                self.step_state =
-                    if is_missed { StepState::EventMissed } else { StepState::Complete };
+        if arrived && session.clock() >= comparison.stop {
+            comparison.has_stopped = true;
+            // A step with a question stays open, because the learner has yet to answer it.
+            if comparison.stop_never_reached {
+                self.step_state = StepState::EventMissed;
+            } else if self.current_step().asked().is_none() {
+                self.step_state = StepState::Complete;
             }
         }
         arrived
@@ -338,15 +390,22 @@ impl Tutor {
 
 /// Returns the first time after `since` at which one of `nodes` resumes or restarts.
 fn first_resume_time(run: &Session, nodes: &[Address], since: Instant) -> Option<Instant> {
-    let wakes = |record: &&Record| {
+    let newest_first = run.newest_records().take_while(|record| record.at > since);
+    let resumptions = newest_first.filter(|record| {
         record.what == EventKind::Life(ProcessState::Up)
-            && record.who.is_some_and(|who| nodes.contains(&who))
-    };
-    let new = run.newest_records().take_while(|record| record.at > since);
-    new.filter(wakes).last().map(|record| record.at)
+            && record.who.is_some_and(|node| nodes.contains(&node))
+    });
+    resumptions.last().map(|record| record.at)
 }
 
-/// Returns the earliest point at which any compared run diverges from the first run.
-fn earliest_divergence(shared: &[Shared]) -> Option<Divergence> {
-    shared.iter().filter_map(|shared| shared.parting).min_by_key(|parting| parting.at)
+/// Describes where a run diverges from the first run, as an event whose count is the number of
+/// events that they share. If they never diverge, its time is `end`.
+fn divergence_event(shared: &Shared, end: Instant) -> Match {
+    let event = if let Some(divergence) = shared.parting {
+        let [in_first_run, _] = divergence.records;
+        Match::new(in_first_run.unwrap_or_default(), divergence.at, "the runs diverge".to_owned())
+    } else {
+        Match::new(EventId::default(), end, "the runs never diverge".to_owned())
+    };
+    Match { count: shared.events, ..event }
 }

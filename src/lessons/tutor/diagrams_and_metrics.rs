@@ -1,4 +1,8 @@
 //! The diagram that a lesson step shows, and the metrics that its text refers to.
+//!
+//! A lesson file specifies a diagram as a [`Picture`] and a metric as a [`Measure`]. This module
+//! picks those of the current step, and computes each metric as a [`MetricReading`], such as "2
+//! alarms". A *milestone* is a notable event that the session has indexed, such as an election.
 
 use super::Tutor;
 use crate::english;
@@ -7,8 +11,9 @@ use crate::lessons::conditions::PredicateContext;
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
+use crate::lessons::format::side_runs::ToleranceCell;
 use crate::oracles::Signal;
-use crate::sim::{Instant, ProcessState, Span};
+use crate::sim::{EventId, Instant, ProcessState, Span};
 
 /// The label and value of a lesson metric, such as the number of elections, in one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,62 +41,82 @@ impl MetricValue {
     }
 }
 
+/// Computes a metric over the part of the run from the time `since`.
 fn read_metric(
     measure: &Measure,
     session: &Session,
-    look: PredicateContext<'_>,
+    context: PredicateContext<'_>,
     since: Instant,
 ) -> MetricReading {
-    let next = session.next_record();
-    let counts = session.requests().counts(since, next);
-    let milestones = |is_counted: fn(&MilestoneEvent) -> bool| {
-        let all = session.milestones().filter(|m| m.record < next && m.at >= since);
-        MetricValue::Count(all.filter(|milestone| is_counted(&milestone.what)).count() as u64)
-    };
+    let next_record = session.next_record();
+    let requests = session.requests().counts(since, next_record);
     let count = |count: u32| MetricValue::Count(count.into());
     let (label, value) = match measure {
-        Measure::Elections => {
-            ("leader(s) elected", milestones(|what| matches!(what, MilestoneEvent::Leads { .. })))
-        }
-        Measure::Alarms => (
-            "alarm(s)",
-            milestones(|it| matches!(it, MilestoneEvent::Judged { healthy: false, .. })),
-        ),
-        Measure::Slowest => {
-            let requests = session.requests().newest(next).take_while(|it| it.at >= since);
-            let responses = requests.filter(|request| !request.status.is_unanswered());
-            let slowest = responses.map(|request| request.latency).max();
-            ("slowest response", slowest.map_or(MetricValue::Pending, MetricValue::Duration))
-        }
-        Measure::Completed => ("request(s) completed", count(counts.served())),
-        Measure::Slow => ("response(s) over the SLO", count(counts.slow)),
-        Measure::TimedOut => ("request(s) timed out", count(counts.unanswered())),
-        Measure::Rejected => ("request(s) rejected", count(counts.rejected)),
+        Measure::Elections => ("leader(s) elected", count_milestones(session, since, is_election)),
+        Measure::Alarms => ("alarm(s)", count_milestones(session, since, is_alarm)),
+        Measure::Slowest => ("slowest response", slowest_response(session, since)),
+        Measure::Completed => ("request(s) completed", count(requests.served())),
+        Measure::Slow => ("response(s) over the SLO", count(requests.slow)),
+        Measure::TimedOut => ("request(s) timed out", count(requests.unanswered())),
+        Measure::Rejected => ("request(s) rejected", count(requests.rejected)),
         Measure::Running => {
             let nodes = session.scene().nodes;
             let running = nodes.iter().filter(|node| node.life != ProcessState::Down);
             ("node(s) running", MetricValue::Count(running.count() as u64))
         }
-        Measure::Queue(who) => return read_queue_metric(session, &look, who),
+        Measure::Queue(who) => return read_queue_metric(session, &context, who),
         Measure::Count(label, condition) => {
-            (label.as_str(), count(condition.counted(&look).map_or(0, |found| found.count)))
+            (label.as_str(), count(condition.counted(&context).map_or(0, |found| found.count)))
         }
         Measure::Ongoing(label, property) => {
-            let active = session.active_findings();
-            let same = active.iter().filter(|finding| finding.property == property);
-            (label.as_str(), MetricValue::Count(same.count() as u64))
+            let findings = session.active_findings();
+            let violations = findings.iter().filter(|finding| finding.property == property);
+            (label.as_str(), MetricValue::Count(violations.count() as u64))
         }
         Measure::Time(label, condition) => {
-            let took = condition.holds(&look).map(|found| found.at.since(since));
-            (label.as_str(), took.map_or(MetricValue::Pending, MetricValue::Duration))
+            let elapsed = condition.holds(&context).map(|found| found.at.since(since));
+            (label.as_str(), elapsed.map_or(MetricValue::Pending, MetricValue::Duration))
         }
         Measure::After(name, measure) => {
-            let event = Predicate::Event(name.clone()).holds(&look);
-            let (record, at) = event.map_or((next, session.clock()), |it| (it.record, it.at));
-            return read_metric(measure, session, look.since(record, at), at);
+            // Until the event happens, the period to measure is empty.
+            let (record, at) = match Predicate::Event(name.clone()).holds(&context) {
+                Some(event) => (event.record, event.at),
+                None => (next_record, session.clock()),
+            };
+            return read_metric(measure, session, context.since(record, at), at);
         }
     };
     MetricReading { label: inflect(label, value), value }
+}
+
+fn count_milestones(
+    session: &Session,
+    since: Instant,
+    is_counted: fn(&MilestoneEvent) -> bool,
+) -> MetricValue {
+    let next_record = session.next_record();
+    let counted = session.milestones().filter(|milestone| {
+        milestone.record < next_record && milestone.at >= since && is_counted(&milestone.what)
+    });
+    MetricValue::Count(counted.count() as u64)
+}
+
+const fn is_election(event: &MilestoneEvent) -> bool {
+    matches!(event, MilestoneEvent::Leads { .. })
+}
+
+const fn is_alarm(event: &MilestoneEvent) -> bool {
+    matches!(event, MilestoneEvent::Judged { healthy: false, .. })
+}
+
+fn slowest_response(session: &Session, since: Instant) -> MetricValue {
+    let requests = session.requests().newest(session.next_record());
+    let highest_latency = requests
+        .take_while(|request| request.at >= since)
+        .filter(|request| !request.status.is_unanswered())
+        .map(|request| request.latency)
+        .max();
+    highest_latency.map_or(MetricValue::Pending, MetricValue::Duration)
 }
 
 /// If the metric covers only the period since a named event, returns the name of that event.
@@ -104,9 +129,13 @@ fn inflect(label: &str, value: MetricValue) -> String {
     label.replace("(s)", if value == MetricValue::Count(1) { "" } else { "s" })
 }
 
-fn read_queue_metric(session: &Session, look: &PredicateContext<'_>, who: &Who) -> MetricReading {
+fn read_queue_metric(
+    session: &Session,
+    context: &PredicateContext<'_>,
+    who: &Who,
+) -> MetricReading {
     let nodes = session.scene().nodes;
-    match nodes.iter().find(|node| look.matches_node(who, Some(node.address))) {
+    match nodes.iter().find(|node| context.matches_node(who, Some(node.address))) {
         Some(node) => MetricReading {
             label: format!("queued at {}", node.address),
             value: MetricValue::Count(node.inbox as u64),
@@ -116,68 +145,78 @@ fn read_queue_metric(session: &Session, look: &PredicateContext<'_>, who: &Who) 
 }
 
 impl Tutor {
-    /// Returns the current step's diagram and metrics. An `Explain` step that follows a `Compare`
-    /// step inherits them from it, unless it sets its own.
-    fn picture_and_measures(&self) -> (Picture, &[Measure]) {
-        let (picture, measures) = self.current_step().picture_and_measures();
-        let compared = self
-            .lesson
-            .explained_comparison(self.step_index)
-            .map(|at| self.lesson.beats[at].picture_and_measures());
-        let (inherited, inherited_measures) = compared.unwrap_or_default();
-        let picture = picture.or(inherited).or(self.lesson.picture).unwrap_or_default();
-        (picture, if measures.is_empty() { inherited_measures } else { measures })
+    /// Returns the `Compare` step that the current step explains, if any. The current step inherits
+    /// its diagram and metrics, unless it sets its own.
+    fn explained_step(&self) -> Option<&LessonStep> {
+        let index = self.lesson.explained_comparison(self.step_index)?;
+        Some(&self.lesson.steps()[index])
+    }
+
+    fn current_measures(&self) -> &[Measure] {
+        let measures = self.current_step().measures();
+        match self.explained_step() {
+            Some(comparison) if measures.is_empty() => comparison.measures(),
+            _ => measures,
+        }
     }
 
     /// Returns the diagram to show during the current lesson step.
     pub(crate) fn current_diagram(&self) -> Picture {
+        let step = self.current_step();
         // Answering undoes the experiments, so the run no longer shows what the feedback describes.
-        let is_undone =
-            self.is_closed() && self.current_step().has_open_probes() && self.saved_run.is_none();
-        if is_undone || self.is_finished && !matches!(self.current_step(), LessonStep::End(_)) {
-            Picture::Off
-        } else {
-            self.picture_and_measures().0
+        let is_undone = self.is_closed() && step.has_open_probes() && !self.is_free_play();
+        let is_past_last_step = self.is_finished && !matches!(step, LessonStep::End(_));
+        if is_undone || is_past_last_step {
+            return Picture::Off;
         }
+        let inherited = self.explained_step().and_then(LessonStep::picture);
+        step.picture().or(inherited).or(self.lesson.picture).unwrap_or_default()
     }
 
-    /// Lists the cells of the tolerance table that later questions run, as (protocol, class).
-    pub(crate) fn cells_to_predict(&self) -> Vec<(&'static str, &'static str)> {
-        let later = self.lesson.beats[self.step_index + 1..].iter();
+    /// Lists the cells of the tolerance table (protocols by failure classes) that later questions
+    /// ask the learner to predict. The diagram hides them until then.
+    pub(crate) fn cells_to_predict(&self) -> Vec<ToleranceCell> {
+        let later = self.lesson.steps()[self.step_index + 1..].iter();
         later.filter_map(|step| step.scene()?.predicted_cell(&self.lesson)).collect()
     }
 
     /// Returns the index of the `Compare` step whose runs are on screen, if any.
     fn comparison_step_index(&self) -> Option<usize> {
-        let own = matches!(self.current_step(), LessonStep::Compare(_)).then_some(self.step_index);
-        own.or_else(|| self.lesson.explained_comparison(self.step_index))
+        match self.current_step() {
+            LessonStep::Compare(_) => Some(self.step_index),
+            _ => self.lesson.explained_comparison(self.step_index),
+        }
     }
 
-    /// Returns the start of the period that the current step's diagram and metrics cover.
+    /// Returns the start of the period that the current step's diagram and metrics cover: the event
+    /// that a metric is measured from, or else the start of the comparison, or else time zero.
     pub(crate) fn period_start(&self) -> Instant {
-        let named = self
-            .picture_and_measures()
-            .1
-            .iter()
-            .find_map(|measure| self.current_run_marks.get(start_event(measure)?));
-        let compared = self.comparison_step_index().map(|at| self.step_start_snapshots[at].clock());
-        named.map(|event| event.at).or(compared).unwrap_or(Instant::ZERO)
+        let mut event_names = self.current_measures().iter().filter_map(start_event);
+        if let Some(event) = event_names.find_map(|name| self.current_run_events.get(name)) {
+            return event.at;
+        }
+        self.comparison_step_index().map_or(Instant::ZERO, |index| self.start_of_step(index))
     }
 
     /// Computes the current step's metrics for one of its runs.
     pub(crate) fn metric_readings(&self, session: &Session) -> Vec<MetricReading> {
-        let measures = self.picture_and_measures().1;
+        let measures = self.current_measures();
         if measures.is_empty() {
             return Vec::new();
         }
         let since = self.period_start();
-        // The metrics start at the time `since`, so find this run's first trace record from then
-        // on. Search by time because runs with different settings give their records different IDs.
-        let records = session.newest_records().take_while(|record| record.at >= since);
-        let signals = session.signals().filter_map(Signal::raised).filter(|it| it.at >= since);
-        let first = records.map(|record| record.id).chain(signals.map(|it| it.event)).min();
-        let look =
-            self.predicate_context(session).since(first.unwrap_or(session.next_record()), since);
-        measures.iter().map(|measure| read_metric(measure, session, look, since)).collect()
+        let context =
+            self.predicate_context(session).since(first_record_since(session, since), since);
+        measures.iter().map(|measure| read_metric(measure, session, context, since)).collect()
     }
+}
+
+/// Returns a run's first trace record from the time `since` on. It searches by time, because runs
+/// with different settings give their records different IDs.
+fn first_record_since(session: &Session, since: Instant) -> EventId {
+    let records = session.newest_records().take_while(|record| record.at >= since);
+    let findings =
+        session.signals().filter_map(Signal::raised).filter(|finding| finding.at >= since);
+    let ids = records.map(|record| record.id).chain(findings.map(|finding| finding.event));
+    ids.min().unwrap_or(session.next_record())
 }

@@ -1,17 +1,21 @@
-//! Runs the lesson steps about a real-world incident: classifying the events of its failure
-//! cascade, and choosing changes that would have mitigated it.
+//! Runs the lesson steps about a real-world incident.
+//!
+//! In a `Classify` step, the learner sees one event of the incident's failure cascade, and gives
+//! its failure class and then its role (fault, error or failure). The state `AwaitingConfidence`
+//! holds the class between those two keys. In a `Choose` step, the learner selects *what-ifs*,
+//! changes that might have mitigated the incident, which is then rerun with them.
 
 use super::page_writer::PageWriter;
 use super::{StepState, Tutor};
 use crate::incidents;
 use crate::incidents::{Incident, IncidentRun};
 use crate::lab::Session;
-use crate::lab::session::service_samples::PERIOD;
+use crate::lab::session::service_samples::PERIOD as SAMPLE_PERIOD;
 use crate::lessons::format::incident_steps::{
-    CLASS_COUNT, Choose, Classify, classes, right_answer,
+    CLASS_COUNT, Choose, Classification, Classify, classes, right_answer,
 };
 use crate::lessons::format::{LessonStep, Tag};
-use crate::lessons::page_content::{Block, Input, Reply};
+use crate::lessons::page_content::{Block, Input, OptionState, Reply};
 use crate::lessons::progress::Answer;
 use crate::sim::Instant;
 
@@ -20,6 +24,7 @@ use crate::sim::Instant;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Visibility {
     Hidden,
+    /// The event is shown, but not its class or role.
     Unlabelled,
     Shown,
 }
@@ -33,27 +38,35 @@ impl Tutor {
     /// The event is hidden until the lesson asks about it, and unlabelled until the learner has
     /// answered.
     pub(crate) fn visibility(&self, id: &str) -> Visibility {
-        let asks =
-            |step: &LessonStep| matches!(step, LessonStep::Classify(asked) if asked.step == id);
-        match self.lesson.beats.iter().position(asks).filter(|_| self.saved_run.is_none()) {
-            Some(at) if at > self.step_index => Visibility::Hidden,
-            Some(at) if at == self.step_index && !self.is_closed() => Visibility::Unlabelled,
+        if self.is_free_play() {
+            return Visibility::Shown;
+        }
+        let asking_step =
+            self.lesson.steps().iter().position(
+                |step| matches!(step, LessonStep::Classify(classify) if classify.step == id),
+            );
+        match asking_step {
+            Some(index) if index > self.step_index => Visibility::Hidden,
+            Some(index) if index == self.step_index && !self.is_closed() => Visibility::Unlabelled,
             _ => Visibility::Shown,
         }
     }
 
-    /// For a `Classify` step, advances the run until the incident event that the learner must
-    /// classify occurs. Returns `false` if it never does.
-    pub(super) fn advance_to_event(&self, session: &mut Session) -> bool {
-        let LessonStep::Classify(asked) = self.current_step() else { return true };
+    /// Advances the run until the incident event that the learner must classify occurs. Returns
+    /// `false` if it never does.
+    pub(super) fn advance_to_event(&self, classify: &Classify, session: &mut Session) -> bool {
         let incident = self.incident();
-        let day = if incident.is_actual_run(session) {
+        // Find when the event occurs in a complete run. Reuse the incident's run of what actually
+        // happened if this session is that run, and otherwise simulate one.
+        let whole_run = if incident.is_actual_run(session) {
             incident.actual_run()
         } else {
             incidents::Rerun::new(incident, session.scenario().clone(), session.seed()).finish()
         };
-        let appears = incident.step_index(&asked.step).and_then(|step| day.occurred_at(step));
-        appears.is_some_and(|at| session.advance_to(Instant(at as u64 * PERIOD.0), u64::MAX))
+        let Some(event) = incident.step_index(&classify.step) else { return false };
+        let Some(sample) = whole_run.occurred_at(event) else { return false };
+        // An incident's run is sampled periodically, and `sample` is the index of a sample.
+        session.advance_to(Instant(sample as u64 * SAMPLE_PERIOD.0), u64::MAX)
     }
 
     /// Handles input for the lesson steps about an incident (`Classify` and `Choose`). Returns
@@ -63,53 +76,84 @@ impl Tutor {
         session: &mut Session,
         input: &Input,
     ) -> Option<Result<(), &'static str>> {
-        let option = |digit: &u8, count| usize::from(*digit).checked_sub(1).filter(|k| *k < count);
-        match (self.current_step().clone(), self.step_state, input) {
-            (LessonStep::Classify(_), StepState::Open, Input::Digit(digit)) => {
-                self.step_state = StepState::AwaitingConfidence(option(digit, CLASS_COUNT)?);
+        match self.current_step() {
+            LessonStep::Classify(classify) if let Input::Digit(digit) = *input => {
+                let right = right_answer(&self.lesson, &classify.step);
+                self.classify_input(digit, right)
             }
-            (
-                LessonStep::Classify(asked),
-                StepState::AwaitingConfidence(class),
-                Input::Digit(digit),
-            ) => {
-                let role = option(digit, Tag::ALL.len())?;
-                let right = right_answer(&self.lesson, &asked.step) == Some((class, role));
-                let choice = Some(class * Tag::ALL.len() + role);
-                self.record_answer(Answer { choice, right, ..Answer::default() });
+            LessonStep::Choose(task) if self.step_state == StepState::Open => {
+                let task = task.clone();
+                self.choose_input(&task, session, input)
+            }
+            _ => None,
+        }
+    }
+
+    /// Takes a digit as the event's class or, if that is already chosen, as its role. `right` is
+    /// the correct answer. Returns `None` if the digit selects nothing.
+    fn classify_input(
+        &mut self,
+        digit: u8,
+        right: Option<Classification>,
+    ) -> Option<Result<(), &'static str>> {
+        match self.step_state {
+            StepState::Open => {
+                self.step_state = StepState::AwaitingConfidence(option_index(digit, CLASS_COUNT)?);
+            }
+            StepState::AwaitingConfidence(class) => {
+                let answer = Classification { class, role: option_index(digit, Tag::ALL.len())? };
+                self.record_answer(Answer {
+                    choice: Some(answer.to_choice()),
+                    right: Some(answer) == right,
+                    ..Answer::default()
+                });
                 self.step_state = StepState::Complete;
-            }
-            (LessonStep::Choose(task), StepState::Open, Input::Digit(digit)) => {
-                let offer = option(digit, task.offers.len())?;
-                if self.probe_results.remove(&offer).is_none() {
-                    if self.probe_results.len() == task.budget {
-                        return Some(Err("you have used all your changes; take one back first"));
-                    }
-                    self.probe_results.insert(offer, None);
-                }
-            }
-            (LessonStep::Choose(_), StepState::Open, Input::Next)
-                if self.probe_results.is_empty() =>
-            {
-                return Some(Err("first choose a change by its number"));
-            }
-            (LessonStep::Choose(task), StepState::Open, Input::Next) => {
-                return Some(self.rerun_with_changes(&task, session));
-            }
-            (LessonStep::Choose(task), StepState::Open, Input::Skip) => {
-                let offers = task.offers.iter().enumerate();
-                let solution = offers.filter(|(_, name)| task.solution.contains(name));
-                self.probe_results = solution.map(|(offer, _)| (offer, None)).collect();
-                return Some(self.rerun_with_changes(&task, session));
-            }
-            (LessonStep::Choose(task), StepState::Open, Input::Hint)
-                if self.hints_shown < task.hints.len() =>
-            {
-                self.hints_shown += 1;
             }
             _ => return None,
         }
         Some(Ok(()))
+    }
+
+    fn choose_input(
+        &mut self,
+        task: &Choose,
+        session: &mut Session,
+        input: &Input,
+    ) -> Option<Result<(), &'static str>> {
+        let result = match *input {
+            Input::Digit(digit) => {
+                self.toggle_change(task, option_index(digit, task.offers.len())?)
+            }
+            Input::Next if self.chosen_changes.is_empty() => {
+                Err("first choose a change by its number")
+            }
+            Input::Next => self.rerun_with_changes(task, session),
+            Input::Skip => {
+                // Skipping shows the reference solution.
+                self.chosen_changes = (0..task.offers.len())
+                    .filter(|index| task.solution.contains(&task.offers[*index]))
+                    .collect();
+                self.rerun_with_changes(task, session)
+            }
+            Input::Hint if self.hints_shown < task.hints.len() => {
+                self.hints_shown += 1;
+                Ok(())
+            }
+            _ => return None,
+        };
+        Some(result)
+    }
+
+    /// Selects or deselects the what-if with this index in the task's offers.
+    fn toggle_change(&mut self, task: &Choose, index: usize) -> Result<(), &'static str> {
+        if self.chosen_changes.contains(&index) {
+            self.chosen_changes.remove(&index);
+        } else if self.chosen_changes.len() == task.budget {
+            return Err("you have used all your changes; take one back first");
+        } else {
+            self.chosen_changes.insert(index);
+        }
+        Ok(())
     }
 
     /// Replaces the session with a complete rerun of the incident with the what-if changes that the
@@ -121,7 +165,7 @@ impl Tutor {
     ) -> Result<(), &'static str> {
         let incident = self.incident();
         let names: Vec<String> =
-            self.probe_results.keys().map(|k| task.offers[*k].clone()).collect();
+            self.chosen_changes.iter().map(|index| task.offers[*index].clone()).collect();
         let chosen = incident.what_ifs_named(&names, &[]).unwrap_or_default();
         let scenario =
             incident.scenario_with(&chosen).map_err(|_| "these changes cannot be combined")?;
@@ -129,142 +173,131 @@ impl Tutor {
         session.advance_to(incident.end(), u64::MAX);
         let is_met =
             describe_unmet_goals(task, &IncidentRun::from_session(incident, session)).is_empty();
+        // In a `Choose` step, `EventMissed` means that the rerun missed the goal.
         self.step_state = if is_met { StepState::Complete } else { StepState::EventMissed };
         Ok(())
-    }
-
-    /// Lists the actions available to the learner in a lesson step about an incident, each as its
-    /// input, key and label.
-    pub(super) fn incident_actions(&self) -> Vec<(Input, String, &'static str)> {
-        let digits = |count: usize, does| (Input::Digit(count as u8), format!("1-{count}"), does);
-        let key = |input, key: &str, does| (input, key.to_owned(), does);
-        match (self.current_step(), self.step_state) {
-            (LessonStep::Classify(_), StepState::Open) => {
-                vec![digits(CLASS_COUNT, "class"), key(Input::Skip, "x", "show the answer")]
-            }
-            (LessonStep::Classify(_), StepState::AwaitingConfidence(_)) => {
-                vec![digits(Tag::ALL.len(), "role"), key(Input::Back, "backspace", "another class")]
-            }
-            (LessonStep::Choose(task), StepState::Open) => {
-                let hint =
-                    (self.hints_shown < task.hints.len()).then(|| key(Input::Hint, "i", "hint"));
-                let rerun =
-                    (!self.probe_results.is_empty()).then(|| key(Input::Next, "enter", "rerun"));
-                let offers = rerun.into_iter().chain([digits(task.offers.len(), "choose")]);
-                offers.chain(hint).chain([key(Input::Skip, "x", "show how")]).collect()
-            }
-            (LessonStep::Choose(_), StepState::EventMissed) => {
-                vec![key(Input::Next, "enter", "continue"), key(Input::Restart, "r", "try again")]
-            }
-            _ => Vec::new(),
-        }
     }
 
     /// Returns the inputs that answer the current `Classify` step, correctly if `is_right` is set.
     /// For any other kind of step, returns `Input::Skip`.
     pub(crate) fn incident_answer(&self, is_right: bool) -> Vec<Input> {
-        let digit = |index: usize| Input::Digit(index as u8 + 1);
-        match self.current_step() {
-            LessonStep::Classify(asked) => {
-                let (class, role) = right_answer(&self.lesson, &asked.step).unwrap_or_default();
-                vec![digit(if is_right { class } else { (class + 1) % CLASS_COUNT }), digit(role)]
-            }
-            _ => vec![Input::Skip],
-        }
+        let LessonStep::Classify(classify) = self.current_step() else { return vec![Input::Skip] };
+        let right = right_answer(&self.lesson, &classify.step).unwrap_or_default();
+        let class = if is_right { right.class } else { (right.class + 1) % CLASS_COUNT };
+        vec![Input::choose(class), Input::choose(right.role)]
     }
 }
 
-/// Describes each metric of `day`, a rerun of the incident, that exceeds the limit set by `task`.
-fn describe_unmet_goals(task: &Choose, day: &IncidentRun) -> Vec<String> {
-    let missed = task.goal.iter().filter_map(|(name, most)| {
-        let (figure, most) = (day.incident.figures.get(name)?, f64::from(*most));
-        let goal = day.incident.format_statistic(&figure.is, most);
-        (day.statistic(&figure.is) > most)
-            .then(|| format!("{}: {} (goal: {goal})", figure.label, day.statistic_text(&figure.is)))
-    });
-    missed.collect()
+/// Returns the index of the option that a digit key selects, if there is such an option.
+fn option_index(digit: u8, option_count: usize) -> Option<usize> {
+    usize::from(digit).checked_sub(1).filter(|index| *index < option_count)
+}
+
+/// Describes each metric of a rerun of the incident that exceeds the limit set by `task`.
+fn describe_unmet_goals(task: &Choose, rerun: &IncidentRun) -> Vec<String> {
+    let mut unmet = Vec::new();
+    for (name, limit) in &task.goal {
+        let Some(figure) = rerun.incident.figures.get(name) else { continue };
+        // A figure is a named metric of the incident, and `is` says how to compute it.
+        let statistic = &figure.is;
+        let limit = f64::from(*limit);
+        if rerun.statistic(statistic) > limit {
+            let actual = rerun.statistic_text(statistic);
+            let goal = rerun.incident.format_statistic(statistic, limit);
+            unmet.push(format!("{}: {actual} (goal: {goal})", figure.label));
+        }
+    }
+    unmet
 }
 
 impl PageWriter<'_> {
-    pub(crate) fn write_classify_step(&mut self, asked: &Classify) {
-        let (tutor, incident) = (self.tutor, self.tutor.incident());
-        let Some(step) = incident.step_index(&asked.step).map(|step| incident.step(step)) else {
-            return;
-        };
-        let classes = classes(&tutor.lesson);
-        let options =
-            |titles: Vec<&str>| Block::Options(titles.into_iter().map(str::to_owned).collect());
-        match tutor.step_state {
+    pub(crate) fn write_classify_step(&mut self, classify: &Classify) {
+        let incident = self.tutor.incident();
+        let Some(index) = incident.step_index(&classify.step) else { return };
+        let classes = classes(&self.tutor.lesson);
+        match self.tutor.step_state {
             StepState::EventMissed => {
-                self.missing_placeholders.push(asked.step.clone());
+                self.missing_placeholders.push(classify.step.clone());
                 self.paragraph("This step did not happen in this run.");
             }
             StepState::Open => {
-                self.paragraph(&asked.text);
-                self.blocks.push(options(classes.iter().map(|class| class.title()).collect()));
+                self.paragraph(&classify.text);
+                let titles = classes.iter().map(|class| class.title().to_owned()).collect();
+                self.blocks.push(Block::Options(titles));
             }
             StepState::AwaitingConfidence(class) => {
-                self.paragraph(&asked.text);
+                self.paragraph(&classify.text);
                 let question = format!("You chose {}. What is its role?", classes[class].title());
-                self.blocks
-                    .extend([Block::Question(question), options(Tag::ALL.map(Tag::word).into())]);
+                self.blocks.push(Block::Question(question));
+                self.write_tag_options();
             }
             _ => {
-                let right = right_answer(&tutor.lesson, &asked.step).unwrap_or_default();
-                let choice = tutor.given(&asked.name).and_then(|answer| answer.choice);
-                let response =
-                    choice.map(|choice| (choice / Tag::ALL.len(), choice % Tag::ALL.len()));
-                let (to, verdict) = match response {
-                    None => (Reply::Told, ""),
-                    Some(response) if response == right => (Reply::Right, ""),
-                    Some((class, _)) if class == right.0 => {
-                        (Reply::Wrong, "You had the class, but not the role. ")
-                    }
-                    Some((_, role)) if role == right.1 => {
-                        (Reply::Wrong, "You had the role, but not the class. ")
-                    }
-                    Some(_) => (Reply::Wrong, ""),
-                };
-                let (class, role) = (step.class_title(), step.role_title());
-                let text = format!("{verdict}Class: **{class}**. Role: **{role}**. {}", step.why);
-                self.blocks.push(Block::Reply { to, misconception: None, text });
+                let right = right_answer(&self.tutor.lesson, &classify.step).unwrap_or_default();
+                let choice =
+                    self.tutor.answers.get(&classify.name).and_then(|answer| answer.choice);
+                let Grade { reply, remark } = grade(choice.map(Classification::from_choice), right);
+
+                let event = incident.step(index);
+                let class = event.class_title();
+                let role = event.role_title();
+                let text = format!("{remark}Class: **{class}**. Role: **{role}**. {}", event.why);
+                self.blocks.push(Block::Reply { to: reply, misconception: None, text });
             }
         }
     }
 
     pub(crate) fn write_choose_step(&mut self, task: &Choose) {
-        let (tutor, incident) = (self.tutor, self.tutor.incident());
-        if tutor.step_state != StepState::Open {
-            let unmet =
-                describe_unmet_goals(task, &IncidentRun::from_session(incident, self.session));
-            let (to, text) = if unmet.is_empty() {
-                (Reply::Right, "These changes meet the goal.".to_owned())
-            } else {
-                (Reply::Wrong, format!("The goal is not met. {}.", unmet.join("; ")))
-            };
-            return self.blocks.push(Block::Reply { to, misconception: None, text });
+        if self.tutor.step_state != StepState::Open {
+            self.write_rerun_result(task);
+            return;
         }
-        let (text, left) =
-            (self.fill_placeholders(&task.task, None), task.budget - tutor.probe_results.len());
-        let text = format!("{text} **{left} of {} left.**", task.budget);
+        let chosen = &self.tutor.chosen_changes;
+        let instructions = self.fill_placeholders(&task.task, None);
+        let left = task.budget - chosen.len();
+        let text = format!("{instructions} **{left} of {} left.**", task.budget);
         self.blocks.push(Block::Task { text, done: false });
-        let offers = incident.what_ifs_named(&task.offers, &[]).unwrap_or_default();
-        for (offer, what_if) in offers.into_iter().map(|k| &incident.what_ifs[k]).enumerate() {
-            let is_chosen = tutor.probe_results.contains_key(&offer);
-            let mark = if is_chosen {
-                crate::lessons::page_content::OptionState::Chosen
-            } else {
-                crate::lessons::page_content::OptionState::Open
-            };
-            self.blocks.push(Block::Choice {
-                digit: offer as u8 + 1,
-                text: what_if.says.clone(),
-                mark,
-            });
+
+        let incident = self.tutor.incident();
+        let what_if_indices = incident.what_ifs_named(&task.offers, &[]).unwrap_or_default();
+        for (option, what_if_index) in what_if_indices.into_iter().enumerate() {
+            let text = incident.what_ifs[what_if_index].says.clone();
+            let mark =
+                if chosen.contains(&option) { OptionState::Chosen } else { OptionState::Open };
+            self.blocks.push(Block::Choice { digit: option as u8 + 1, text, mark });
         }
-        for (index, hint) in task.hints.iter().take(tutor.hints_shown).enumerate() {
-            let text = self.fill_placeholders(hint, None);
-            self.blocks.push(Block::Hint { number: index + 1, of: task.hints.len(), text });
-        }
+        self.write_hints(&task.hints);
     }
+
+    fn write_rerun_result(&mut self, task: &Choose) {
+        let rerun = IncidentRun::from_session(self.tutor.incident(), self.session);
+        let unmet = describe_unmet_goals(task, &rerun);
+        let (reply, text) = if unmet.is_empty() {
+            (Reply::Right, "These changes meet the goal.".to_owned())
+        } else {
+            (Reply::Wrong, format!("The goal is not met. {}.", unmet.join("; ")))
+        };
+        self.blocks.push(Block::Reply { to: reply, misconception: None, text });
+    }
+}
+
+struct Grade {
+    reply: Reply,
+    /// Says which half of a wrong answer was right, if either was.
+    remark: &'static str,
+}
+
+/// Grades a classification, which is `None` if the learner skipped the question.
+fn grade(answer: Option<Classification>, right: Classification) -> Grade {
+    let Some(answer) = answer else { return Grade { reply: Reply::Told, remark: "" } };
+    if answer == right {
+        return Grade { reply: Reply::Right, remark: "" };
+    }
+    let remark = if answer.class == right.class {
+        "You had the class, but not the role. "
+    } else if answer.role == right.role {
+        "You had the role, but not the class. "
+    } else {
+        ""
+    };
+    Grade { reply: Reply::Wrong, remark }
 }

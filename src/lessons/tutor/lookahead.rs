@@ -1,4 +1,8 @@
-//! Finds out in short steps whether the learner's faults will meet the goal of a task.
+//! Finds out whether the learner's faults will meet the goal of a task, by simulating a copy of the
+//! run ahead of the screen. The work is done in short slices, so that it can go on between frames.
+//!
+//! The caller gets a [`Lookahead`] from [`Tutor::lookahead`], and calls [`Lookahead::work`] until
+//! it returns an [`Outlook`].
 
 use super::Tutor;
 use crate::lab::Session;
@@ -9,6 +13,7 @@ use crate::sim::Instant;
 /// What becomes of a task if the learner does nothing more.
 #[derive(Clone, Debug)]
 pub(crate) enum Outlook {
+    /// The goal is met at this time.
     Reaches(Instant),
     /// These parts of the goal still do not hold when the time for it is up.
     Misses(Vec<Predicate>),
@@ -19,6 +24,7 @@ pub(crate) enum Outlook {
 pub(crate) struct Lookahead {
     tutor: Tutor,
     session: Session,
+    /// The time by which the goal must be met.
     end: Instant,
 }
 
@@ -26,6 +32,7 @@ impl Lookahead {
     /// Simulates at most `moves_max` steps. Returns the outlook once it is known.
     pub fn work(&mut self, moves_max: u64) -> Option<Outlook> {
         let has_arrived = self.tutor.advance(&mut self.session, self.end, moves_max);
+        // The tutor closes a task, and stops the run, as soon as the goal holds.
         if self.tutor.is_closed() {
             Some(Outlook::Reaches(self.session.clock()))
         } else if has_arrived {
@@ -37,9 +44,11 @@ impl Lookahead {
 }
 
 impl Tutor {
-    /// Leaves it to the caller to look ahead, and keeps whatever run meets a goal.
-    pub(crate) const fn leave_attempts_to_caller(&mut self) {
+    /// Stops the tutor from simulating ahead, which the caller then does with a [`Lookahead`], and
+    /// from replacing the learner's run with the task's own solution.
+    pub(crate) const fn disable_lookahead_and_replacement(&mut self) {
         self.simulates_ahead = false;
+        // A run that counts as the lesson's own solution is never replaced.
         self.is_reference_run = true;
     }
 
@@ -54,8 +63,7 @@ impl Tutor {
     /// Lists the parts of the current task's goal that do not hold now.
     pub(crate) fn unmet_parts(&self, session: &Session) -> Vec<Predicate> {
         let LessonStep::Do(task) = self.current_step() else { return Vec::new() };
-        let start = self.step_start_snapshot();
-        let context = self.predicate_context(session).since(start.next_record(), start.clock());
+        let context = self.step_context(session);
         let parts = match &task.goal {
             Predicate::All(parts) => parts.as_slice(),
             goal => std::slice::from_ref(goal),
@@ -72,7 +80,8 @@ impl Tutor {
         self.hints_shown
     }
 
-    /// Returns whether the task at `index` was completed by its own solution, and not by the learner.
+    /// Returns whether the task at `index` was completed by its own solution, and not by the
+    /// learner.
     pub(crate) fn has_shown_solution(&self, index: usize) -> bool {
         self.last_shown_task == Some(index)
     }

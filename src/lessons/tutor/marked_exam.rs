@@ -1,12 +1,14 @@
 //! A finished attempt at an exam, rebuilt from the saved answers.
 //!
-//! The attempt's number and the learner's salt decide its questions, their order and their seeds, so
-//! the answers are all that has to be saved.
+//! The attempt's number and the learner's *salt*, a saved random number, decide its questions,
+//! their order and their seeds, so the answers are all that has to be saved. An exam has two
+//! halves: on-call cases, in which the learner diagnoses a live outage, and multiple-choice
+//! questions.
 
 use std::collections::BTreeMap;
 
-use super::shuffle_questions::{paper, reseeded};
-use super::{Score, StepState, Tutor};
+use super::shuffle_questions::{exam_paper, reseeded};
+use super::{Halves, StepState, Tutor};
 use crate::lab::Session;
 use crate::lessons::format::{Choice, Lesson, LessonStep};
 use crate::lessons::page_content::Block;
@@ -17,7 +19,8 @@ pub(crate) struct MarkedExam {
     /// The number of the attempt, from 1.
     pub attempt: u32,
     salt: u32,
-    paper: Lesson,
+    /// The exam with the questions of this attempt, in their order.
+    exam: Lesson,
     answers: BTreeMap<String, Answer>,
 }
 
@@ -31,73 +34,89 @@ pub(crate) struct MarkedQuestion {
 impl MarkedExam {
     /// Returns the latest finished attempt, unless that was at an exam with other questions.
     pub fn latest(exam: &Lesson, saved: &LessonProgress) -> Option<MarkedExam> {
-        let earlier = saved.finished.checked_sub(1)?;
-        // The attempt may be older than the learner's salt.
+        let earlier_attempts = saved.finished.checked_sub(1)?;
+        // The attempt may have been made before the learner had a salt, so also try 0 (no salt).
+        // The saved answers show which of the two exams was taken.
         let candidates = [saved.salt(), 0].map(|salt| MarkedExam {
             attempt: saved.finished,
             salt,
-            paper: paper(exam.clone(), earlier, salt),
+            exam: exam_paper(exam.clone(), earlier_attempts, salt),
             answers: saved.answers_of(saved.finished),
         });
         candidates.into_iter().find(MarkedExam::has_every_answer)
     }
 
+    /// Returns whether every question has a saved answer that agrees with the order of its options.
     fn has_every_answer(&self) -> bool {
-        self.paper.beats.iter().filter_map(LessonStep::asked).all(|question| {
+        self.exam.steps().iter().filter_map(LessonStep::asked).all(|question| {
             let Some(answer) = self.answers.get(question.name) else { return false };
             let chosen = answer.choice.and_then(|index| question.options.get(index));
             chosen.is_some_and(Choice::is_right) == answer.right
         })
     }
 
-    pub const fn paper(&self) -> &Lesson {
-        &self.paper
+    pub const fn exam(&self) -> &Lesson {
+        &self.exam
     }
 
     /// Returns the number that chose the attempt's on-call cases.
-    pub const fn sitting(&self) -> u32 {
+    pub const fn case_seed(&self) -> u32 {
         self.attempt.saturating_add(self.salt)
     }
 
     /// Lists the cases and the questions in the order in which they were asked.
-    pub fn checks(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
-        self.paper.beats.iter().filter_map(|step| Some((step, self.answers.get(step.name())?)))
+    pub fn scored_answers(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
+        self.exam.steps().iter().filter_map(|step| Some((step, self.answers.get(step.name())?)))
     }
 
-    /// Returns the scores of the cases and of the questions.
-    pub fn halves(&self) -> [Score; 2] {
-        Score::halves(self.checks())
+    /// Returns the scores of the on-call cases and of the questions.
+    pub fn halves(&self) -> Halves {
+        Halves::tally(self.scored_answers())
     }
 
     pub fn passes(&self) -> bool {
-        self.halves().into_iter().all(Score::passes)
+        self.halves().both_pass()
     }
 
     /// Simulates the run of one question again.
     pub fn reopen(&self, step: &LessonStep) -> MarkedQuestion {
-        let step = reseeded(&self.paper, step, self.attempt - 1, self.salt);
+        let step = reseeded(&self.exam, step, self.attempt - 1, self.salt);
         let mut answer = self.answers.get(step.name()).cloned().unwrap_or_default();
         let options = step.asked().map_or(&[][..], |question| question.options);
         let chosen = answer.choice.and_then(|index| options.get(index));
         let note = match chosen {
             None => Some("You skipped this question."),
+            // An answer saves its option's misconception, which shows whether the option at that
+            // index is still the same.
             Some(choice) if choice.misconception() == answer.misconception.as_deref() => None,
             Some(_) => Some("The choice that you made has been replaced since."),
         };
         if note.is_some() {
             answer.choice = None;
         }
-        let alone = Lesson { beats: vec![step], ..self.paper.clone() };
-        let (mut tutor, session) = Tutor::start_unshuffled(alone, LessonProgress::default());
 
-        let mut answered = tutor.clone();
-        answered.record_answer(answer);
-        answered.step_state = StepState::Complete;
-        let mut feedback = answered.screen(&session).blocks;
-        feedback.retain(|block| !matches!(block, Block::Event { .. }));
-        feedback.extend(note.map(|text| Block::Text(text.to_owned())));
+        let single_question = Lesson { beats: vec![step], ..self.exam.clone() };
+        let (mut tutor, session) =
+            Tutor::start_unshuffled(single_question, LessonProgress::default());
 
+        let mut feedback = feedback_on(answer, &tutor, &session);
+        if let Some(note) = note {
+            feedback.push(Block::Text(note.to_owned()));
+        }
+
+        // Put the tutor in exam mode, so that it shows the run as it looked then, with nothing
+        // revealed.
         tutor.withheld_feedback = Some(BTreeMap::new());
         MarkedQuestion { tutor, session, feedback }
     }
+}
+
+/// Returns the page that follows an answer to the tutor's current question, without its events.
+fn feedback_on(answer: Answer, tutor: &Tutor, session: &Session) -> Vec<Block> {
+    let mut answered = tutor.clone();
+    answered.record_answer(answer);
+    answered.step_state = StepState::Complete;
+    let mut blocks = answered.screen(session).blocks;
+    blocks.retain(|block| !matches!(block, Block::Event { .. }));
+    blocks
 }

@@ -1,7 +1,19 @@
 //! Resuming a lesson from saved progress. If the lesson has changed or the engine produces a
 //! different run, the learner's actions are replayed step by step.
+//!
+//! A [`ResumePoint`] holds the run's position at the start of each step (`starts`), the learner's
+//! commands, and the events that steps have named (`marks`). There are three ways back to it:
+//!
+//! 1. The lesson is unchanged: replay the commands exactly (`replay_exactly`).
+//! 2. That gives a different run, or the lesson was edited but the saved steps still line up:
+//!    reissue the commands of each task, and fall back on its solution (`replay_loosely`).
+//! 3. The steps no longer line up: play the lesson's own solutions, up to the step after the last
+//!    saved result (`fast_forward`).
+
+use itertools::Itertools;
 
 use super::run_control::GRACE;
+use super::shuffle_questions::shuffle_if_exam;
 use super::{StepState, Tutor};
 use crate::lab::Session;
 use crate::lessons::format::{Lesson, LessonStep};
@@ -14,99 +26,128 @@ use crate::sim::{Instant, Span};
 impl Tutor {
     /// Resumes a lesson at the saved step. If the lesson or the engine has changed since, the
     /// learner's actions are replayed to reach that step.
-    pub fn resume(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
-        let place = kept.place.clone().filter(|place| !place.starts.is_empty());
-        let stored = kept.lesson;
-        let (mut tutor, mut session) = Tutor::begin(lesson, kept);
-        let Some(place) = place else { return (tutor, session) };
-        tutor.answers = tutor.saved_progress.current_answers();
-        tutor.first_answers.clone_from(&tutor.answers);
-        let is_same = stored == tutor.saved_progress.lesson;
-        if !is_same && !tutor.has_steps_of(&place) {
-            let step = tutor.resume_step_index(&place);
-            tutor.fast_forward(&mut session, step);
-            return (tutor, session);
-        }
-        let (first, beginning) = (tutor.clone(), session.clone());
-        let fits = place.starts.len() <= tutor.lesson.beats.len();
-        if fits && !(is_same && tutor.replay_exactly(&mut session, &place)) {
-            (tutor, session) = (first, beginning);
-            tutor.replay_loosely(&mut session, &place);
+    pub fn resume(lesson: Lesson, saved: LessonProgress) -> (Tutor, Session) {
+        let point = saved.place.clone().filter(|point| !point.starts.is_empty());
+        let saved_hash = saved.lesson;
+        let (mut tutor, mut session) = Tutor::begin(lesson, saved);
+        if let Some(point) = point {
+            tutor.return_to(&mut session, &point, saved_hash);
         }
         (tutor, session)
     }
 
+    /// Brings a lesson that has just begun as close to the resume point as it can. `saved_hash` is
+    /// the hash that the lesson had when the point was saved.
+    fn return_to(&mut self, session: &mut Session, point: &ResumePoint, saved_hash: u64) {
+        self.answers = self.saved_progress.current_answers();
+        self.first_answers.clone_from(&self.answers);
+
+        let is_same_lesson = saved_hash == self.saved_progress.lesson;
+        if !is_same_lesson && !self.matches_saved_steps(point) {
+            let index = self.resume_step_index(point);
+            self.fast_forward(session, index);
+            return;
+        }
+        // The resume point is beyond the last step, so stay at the first.
+        if point.starts.len() > self.lesson.steps().len() {
+            return;
+        }
+
+        if is_same_lesson {
+            let tutor_at_start = self.clone();
+            let session_at_start = session.clone();
+            if self.replay_exactly(session, point) {
+                return;
+            }
+            *self = tutor_at_start;
+            *session = session_at_start;
+        }
+        self.replay_loosely(session, point);
+    }
+
     /// Lists the indices of the lesson steps for which the saved progress has an answer or a
     /// recorded event.
-    fn saved_step_indices<'a>(
-        &'a self,
-        place: &'a ResumePoint,
-    ) -> impl Iterator<Item = usize> + 'a {
-        let is_answered = |step: &LessonStep| self.answers.contains_key(step.name());
-        let is_known =
-            move |step: &LessonStep| place.marks.contains_key(step.name()) || is_answered(step);
-        self.lesson.beats.iter().enumerate().filter(move |(_, it)| is_known(it)).map(|(at, _)| at)
+    fn saved_step_indices(&self, point: &ResumePoint) -> Vec<usize> {
+        let names = self.lesson.steps().iter().map(LessonStep::name);
+        names
+            .positions(|name| point.marks.contains_key(name) || self.answers.contains_key(name))
+            .collect()
     }
 
     /// Returns whether the lesson steps before the resume point still match the answers and events
     /// in the saved progress.
-    fn has_steps_of(&self, place: &ResumePoint) -> bool {
-        let left = place.starts.len() - 1;
-        let known: Vec<usize> = self.saved_step_indices(place).collect();
-        let leaves_trace = |at: &usize| {
-            let step = &self.lesson.beats[*at];
-            matches!(step, LessonStep::Do(_) | LessonStep::Watch(_) | LessonStep::Compare(_))
-                || step.is_question()
-        };
-        left < self.lesson.beats.len() - 1
-            && known.iter().all(|at| *at <= left)
-            && (0..left).filter(leaves_trace).all(|at| known.contains(&at))
+    fn matches_saved_steps(&self, point: &ResumePoint) -> bool {
+        let steps = self.lesson.steps();
+        let resume_index = point.starts.len() - 1;
+        // An edited lesson must not resume on or beyond its final page.
+        if resume_index >= steps.len() - 1 {
+            return false;
+        }
+        let saved = self.saved_step_indices(point);
+        let has_later_result = saved.iter().any(|index| *index > resume_index);
+        let lacks_earlier_result =
+            (0..resume_index).any(|index| saves_result(&steps[index]) && !saved.contains(&index));
+        !has_later_result && !lacks_earlier_result
     }
 
     /// Returns the index of the lesson step to resume at: the one after the last step that has a
     /// saved answer or event. It is capped so that the lesson never resumes on its final page.
-    fn resume_step_index(&self, place: &ResumePoint) -> usize {
-        let next = self.saved_step_indices(place).max().map_or(0, |last| last + 1);
+    fn resume_step_index(&self, point: &ResumePoint) -> usize {
+        let steps = self.lesson.steps();
+        let mut index = self.saved_step_indices(point).last().map_or(0, |last| last + 1);
         // An exam that has changed is shuffled anew, so a question may have moved before that step.
-        let is_open = |it: &LessonStep| it.is_question() && !self.answers.contains_key(it.name());
-        let open = self.lesson.beats.iter().position(is_open).filter(|_| self.lesson.exam);
-        next.min(open.unwrap_or(next)).min(self.lesson.beats.len().saturating_sub(2))
+        if self.lesson.exam
+            && let Some(unanswered) = steps
+                .iter()
+                .position(|step| step.is_question() && !self.answers.contains_key(step.name()))
+        {
+            index = index.min(unanswered);
+        }
+        let step_before_final_page = steps.len().saturating_sub(2);
+        index.min(step_before_final_page)
     }
 
     /// Replays the saved lesson steps exactly. Returns whether the simulation reached the same
     /// positions as when they were saved.
-    fn replay_exactly(&mut self, session: &mut Session, place: &ResumePoint) -> bool {
-        for (step, began) in place.steps().iter().zip(&place.starts) {
+    fn replay_exactly(&mut self, session: &mut Session, point: &ResumePoint) -> bool {
+        for (saved_step, start) in point.steps().iter().zip(&point.starts) {
+            // A step with runs of its own is only played to its end. Any other step must start at
+            // the saved position, or the engine has produced a different run.
             if self.lesson.uses_side_runs(self.step_index) {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
+            } else if Start::of(session) == *start {
+                saved_step.again(session);
             } else {
-                if Start::of(session) != *began {
-                    return false;
-                }
-                step.again(session);
+                return false;
             }
-            let lesson_step = self.current_step();
-            let known = lesson_step
-                .event_names()
-                .into_iter()
-                .filter_map(|name| place.marks.get_key_value(name));
-            let known: Vec<_> = known.map(|(name, kept)| (name.clone(), kept.clone())).collect();
-            for (name, kept) in known {
-                self.record_event(name, kept.into());
-            }
+            self.restore_step_events(point);
             self.save_step_end(session);
             self.enter_step(session, self.step_index + 1);
         }
         self.lesson.uses_side_runs(self.step_index)
-            || place.starts.last() == Some(&Start::of(session))
+            || point.starts.last() == Some(&Start::of(session))
+    }
+
+    /// Records the events that the current step had named when the progress was saved.
+    fn restore_step_events(&mut self, point: &ResumePoint) {
+        let names = self.current_step().event_names();
+        let events = names.iter().filter_map(|name| point.marks.get_key_value(*name)).collect_vec();
+        for (name, event) in events {
+            self.record_event(name.clone(), event.clone().into());
+        }
     }
 
     /// Plays the lesson from its first step to the resume point, without requiring the run to match
     /// the saved one. Stops early at a task that cannot be completed.
-    fn replay_loosely(&mut self, session: &mut Session, place: &ResumePoint) {
-        for (step, began) in place.steps().iter().zip(&place.starts) {
+    fn replay_loosely(&mut self, session: &mut Session, point: &ResumePoint) {
+        for (saved_step, start) in point.steps().iter().zip(&point.starts) {
             match self.current_step() {
-                LessonStep::Do(_) => self.replay_task(session, *began, &step.acts),
+                LessonStep::Do(_) => {
+                    self.replay_task(session, *start, &saved_step.acts);
+                    if self.step_state != StepState::Complete {
+                        return;
+                    }
+                }
                 // `Watch` and `Compare` steps only play the run, so fast-forward them. Continue
                 // even if the event that they wait for never occurs.
                 LessonStep::Watch(_) | LessonStep::Compare(_) => {
@@ -114,12 +155,7 @@ impl Tutor {
                 }
                 _ => {}
             }
-            if matches!(self.current_step(), LessonStep::Do(_))
-                && self.step_state != StepState::Complete
-            {
-                return;
-            }
-            self.settle_task(session);
+            self.replace_unsuitable_run(session);
             self.save_step_end(session);
             self.enter_step(session, self.step_index + 1);
         }
@@ -127,13 +163,13 @@ impl Tutor {
 
     /// Replays the learner's saved commands at their original offsets from the start of the task.
     /// If they no longer meet the goal, applies the task's first reference solution.
-    fn replay_task(&mut self, session: &mut Session, began: Start, commands: &[Done]) {
+    fn replay_task(&mut self, session: &mut Session, saved_start: Start, commands: &[Done]) {
         for (at, command) in commands {
             // The session records a command 1 µs after the learner issues it, so `at` is 1 µs late.
             // Subtract that to reissue the command at its original moment.
-            let then = self.step_start_snapshot().clock()
-                + Span(at.saturating_sub(1).saturating_sub(began.at_us));
-            self.advance_until_complete(session, then, u64::MAX);
+            let offset = Span(at.saturating_sub(1).saturating_sub(saved_start.at_us));
+            let issued_at = self.step_start_snapshot().clock() + offset;
+            self.advance_until_complete(session, issued_at, u64::MAX);
             // Ignore errors. The tutor rejects further commands once the task's goal is met, and by
             // then they are not needed.
             let _ = self.execute_command(session, command.clone());
@@ -141,54 +177,62 @@ impl Tutor {
         let end = session.clock() + GRACE;
         self.advance_until_complete(session, end, u64::MAX);
         if self.step_state != StepState::Complete {
-            let _ = self.show(session, 0);
+            let _ = self.show_first_solution(session);
         }
     }
 
     /// Switches to an edited version of the lesson, at the step with the same name. The run is kept
     /// unless the scenario, the step order or the current step has changed.
     pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
-        let lesson = if lesson.exam {
-            super::shuffle_questions::shuffled_exam(
-                lesson,
-                self.attempt - 1,
-                self.saved_progress.salt(),
-            )
-        } else {
-            lesson
-        };
-        let same = |old: &Lesson, new: &Lesson| {
-            let names = new.beats.iter().map(LessonStep::name);
-            let world = |lesson: &Lesson| (lesson.seed, lesson.starts, lesson.scenario().clone());
-            world(old) == world(new) && names.eq(old.beats.iter().map(LessonStep::name))
-        };
-        if same(&self.lesson, &lesson) {
-            let same_beat = lesson.beats[self.step_index] == *self.current_step();
-            (self.saved_progress.lesson, self.lesson) = (hash(&lesson), lesson);
-            if !same_beat {
-                self.saved_run.take().into_iter().for_each(|run| *session = run);
-                // Restart the edited lesson step. This cannot fail, because there is always a
-                // snapshot of the start of the current step.
-                let _ = self.rewind_to_step(session, self.step_index);
-            }
+        let lesson = shuffle_if_exam(lesson, self.attempt - 1, self.saved_progress.salt());
+        if !has_same_outline(&self.lesson, &lesson) {
+            self.restart_with(session, lesson);
             return;
         }
-        let name = self.current_step().name().to_owned();
-        let known = lesson.beats.iter().any(|step| step.name() == name);
-        let (mut tutor, mut run) = Tutor::start_unshuffled(lesson, self.saved_progress.clone());
-        // Skip forward through the edited lesson until it reaches the step called `name`, where the
-        // learner was before the edit.
-        while known && tutor.current_step().name() != name {
-            let at = tutor.step_index;
-            let _ = tutor.step(&mut run, Input::Skip);
-            if tutor.step_index == at && tutor.step(&mut run, Input::Next).is_err() {
-                break;
+
+        let is_step_edited = lesson.steps()[self.step_index] != *self.current_step();
+        self.saved_progress.lesson = hash(&lesson);
+        self.lesson = lesson;
+        if is_step_edited {
+            // Leave free play, if the learner is in it.
+            if let Some(run) = self.saved_run.take() {
+                *session = run;
             }
+            // Restart the edited lesson step. This cannot fail, because there is always a snapshot
+            // of the start of the current step.
+            let _ = self.rewind_to_step(session, self.step_index);
+        }
+    }
+
+    /// Starts an edited lesson afresh, skips to the step that the learner was at if it still
+    /// exists, and keeps their answers.
+    fn restart_with(&mut self, session: &mut Session, lesson: Lesson) {
+        let name = self.current_step().name();
+        let still_exists = lesson.steps().iter().any(|step| step.name() == name);
+        let (mut tutor, mut run) = Tutor::start_unshuffled(lesson, self.saved_progress.clone());
+        if still_exists {
+            tutor.skip_to(&mut run, name);
         }
         tutor.answers.append(&mut self.answers);
         tutor.first_answers.clone_from(&self.first_answers);
         tutor.saved_progress.answers.clone_from(&self.saved_progress.answers);
-        (*self, *session) = (tutor, run);
+        *self = tutor;
+        *session = run;
+    }
+
+    /// Skips steps until the one called `name`, or until one cannot be skipped.
+    fn skip_to(&mut self, session: &mut Session, name: &str) {
+        while self.current_step().name() != name {
+            let index = self.step_index;
+            let _ = self.step(session, Input::Skip);
+            // Skipping a prediction moves on to the next step by itself.
+            if self.step_index != index {
+                continue;
+            }
+            if self.step(session, Input::Next).is_err() {
+                return;
+            }
+        }
     }
 
     /// Returns the progress to save. It holds each step's user commands and end position, from
@@ -197,12 +241,29 @@ impl Tutor {
         let marks =
             self.named_events.iter().map(|(name, found)| (name.clone(), found.into())).collect();
         let starts = self.step_start_snapshots.iter().map(Start::of).collect();
-        let place = ResumePoint::new(starts, self.finished_steps.clone(), marks);
+        let point = ResumePoint::new(starts, self.finished_steps.clone(), marks);
         LessonProgress {
-            place: (!self.has_result()).then_some(place),
+            // An attempt that has been passed or failed has nothing to resume.
+            place: (!self.has_result()).then_some(point),
             ..self.saved_progress.clone()
         }
     }
+}
+
+/// Returns whether finishing a step saves an answer or an event under its name.
+fn saves_result(step: &LessonStep) -> bool {
+    matches!(step, LessonStep::Do(_) | LessonStep::Watch(_) | LessonStep::Compare(_))
+        || step.is_question()
+}
+
+/// Returns whether two versions of a lesson start the same run, and have the same steps by name.
+fn has_same_outline(old: &Lesson, new: &Lesson) -> bool {
+    let old_names = old.steps().iter().map(LessonStep::name);
+    let new_names = new.steps().iter().map(LessonStep::name);
+    old.seed == new.seed
+        && old.starts == new.starts
+        && old.scenario() == new.scenario()
+        && old_names.eq(new_names)
 }
 
 /// Returns a platform-independent hash of the lesson.

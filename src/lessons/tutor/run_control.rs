@@ -1,16 +1,21 @@
 //! Controls the simulation during a lesson: permits user commands, advances time, and detects when
 //! a lesson step is complete.
+//!
+//! The UI calls [`Tutor::apply`] for each command and [`Tutor::advance`] to let time pass. Both end
+//! in [`Tutor::judge`] when they may have completed a task (`Do`) or a `Watch` step. In *free play*
+//! the learner has left the lesson, so every command is allowed and nothing is judged.
+//!
+//! `Session::in_past` means that the learner has rewound the run to look at earlier events. A step
+//! never completes there.
 
 use super::{StepState, Tutor};
-use crate::faults::{FaultSpec, Target};
-use crate::lab::{Fault, RunCommand, Session};
+use crate::faults::{self, FaultSpec, Target};
+use crate::lab::{FaultStatus, RunCommand, Session};
 use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::format::{Key, LessonStep, Move, Task};
-use crate::lessons::progress::checkpoint::Step;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, FaultId, Instant, ProtocolEvent, Record, Span,
 };
-use crate::{faults, lab};
 
 /// Simulated time allowed for a task's goal to be met after the last action of a solution.
 pub const GRACE: Span = Span::secs(10);
@@ -21,14 +26,23 @@ impl Tutor {
     /// Returns whether virtual time may advance. During a task, it is stopped until the learner
     /// acts.
     pub fn runs(&self) -> bool {
-        let waits = match self.current_step() {
-            LessonStep::Do(_) => self.acted,
-            LessonStep::Watch(_) => true,
-            _ => self.is_comparison_running(),
-        };
-        let goes_on = self.step_state == StepState::PlayingOutcome
-            || self.step_state == StepState::Open && waits;
-        self.saved_run.is_some() || !self.is_finished && goes_on
+        self.is_clock_running()
+    }
+
+    /// The same as [`Tutor::runs`].
+    pub(in crate::lessons) fn is_clock_running(&self) -> bool {
+        if self.is_free_play() {
+            return true;
+        }
+        if self.is_finished {
+            return false;
+        }
+        match (self.current_step(), self.step_state) {
+            (_, StepState::PlayingOutcome) | (LessonStep::Watch(_), StepState::Open) => true,
+            (LessonStep::Do(_), StepState::Open) => self.has_acted,
+            (_, StepState::Open) => self.is_comparison_running(),
+            _ => false,
+        }
     }
 
     /// If the current question's run keeps playing after the answer to show the outcome, returns
@@ -40,13 +54,18 @@ impl Tutor {
     /// Returns the simulated time at which the current lesson step will complete if the learner
     /// does nothing more.
     pub fn due(&self) -> Option<Instant> {
-        let beside = self
-            .compared_runs
-            .as_ref()
-            .filter(|_| self.is_comparison_running())
-            .map(|beside| beside.stop);
-        let ends = self.outcome_time().filter(|_| self.step_state == StepState::PlayingOutcome);
-        ends.or(beside).or(self.completes_at).filter(|_| self.saved_run.is_none() && self.runs())
+        if self.is_free_play() || !self.is_clock_running() {
+            return None;
+        }
+        if self.step_state == StepState::PlayingOutcome
+            && let Some(end) = self.outcome_time()
+        {
+            return Some(end);
+        }
+        match &self.compared_runs {
+            Some(comparison) if !comparison.has_stopped => Some(comparison.stop),
+            _ => self.completes_at,
+        }
     }
 
     /// Returns the node that the UI should select when the current task starts, if the lesson names
@@ -55,9 +74,9 @@ impl Tutor {
         let LessonStep::Do(Task { select: Some(who), .. }) = self.current_step() else {
             return None;
         };
-        let look = self.predicate_context(session);
+        let context = self.predicate_context(session);
         let mut nodes = session.scene().nodes.into_iter().map(|node| node.address);
-        nodes.find(|node| look.matches_node(who, Some(*node)))
+        nodes.find(|node| context.matches_node(who, Some(*node)))
     }
 
     /// Returns the predicate that completes the current lesson step, if it has one.
@@ -73,8 +92,10 @@ impl Tutor {
     /// stores that time in `completes_at`.
     pub(super) fn simulate_ahead(&mut self, session: &Session) {
         self.completes_at = None;
+        // Skip the work if no caller needs the time, if the clock is stopped or rewound, or if a
+        // comparison is running, whose stop time is known already.
         if !self.simulates_ahead
-            || !self.runs()
+            || !self.is_clock_running()
             || self.is_comparison_running()
             || session.in_past()
         {
@@ -84,7 +105,8 @@ impl Tutor {
             LessonStep::Watch(watch) => self.step_start_snapshot().clock() + watch.limit,
             _ => self.goal_deadline(session),
         };
-        let (mut tutor, mut ahead) = (self.clone(), session.clone());
+        let mut tutor = self.clone();
+        let mut ahead = session.clone();
         tutor.advance(&mut ahead, end, u64::MAX);
         self.completes_at = tutor.is_closed().then(|| ahead.clock());
     }
@@ -97,8 +119,8 @@ impl Tutor {
     /// Returns how long the longest temporary fault of the current task lasts. A goal may need its
     /// end, such as the restart after a crash.
     fn longest_fault(&self, session: &Session) -> Span {
-        let commands = Step::of(self.step_start_snapshot(), session).acts;
-        let lengths = commands.iter().filter_map(|(_, command)| match command {
+        let commands = self.commands_in_step(session);
+        let durations = commands.iter().filter_map(|(_, command)| match command {
             RunCommand::Inject { fault: FaultSpec::CrashRecovery { down, .. }, .. } => Some(*down),
             RunCommand::Inject { fault: FaultSpec::Pause { lasts, .. }, heal_after } => {
                 lasts.or(*heal_after)
@@ -106,7 +128,7 @@ impl Tutor {
             RunCommand::Inject { heal_after, .. } => *heal_after,
             _ => None,
         });
-        lengths.max().unwrap_or_default().min(FAULT_WAIT_MAX)
+        durations.max().unwrap_or_default().min(FAULT_WAIT_MAX)
     }
 
     /// Restarts the current task and completes it with the solution at index `solution`.
@@ -117,20 +139,23 @@ impl Tutor {
         let LessonStep::Do(task) = self.current_step() else {
             return Err("this step isn't a task");
         };
-        let (moves, keys) = (solution_of(task, solution).to_vec(), task.keys.clone());
+        let actions = solution_of(task, solution).to_vec();
+        let keys = task.keys.clone();
         self.rewind_to_step(session, self.step_index)?;
         self.is_reference_run = true;
+
         let selected = self.selects(session);
-        for step in moves {
-            if let Move::Wait(span) = step {
-                let end = session.clock() + span;
+        for action in actions {
+            if let Move::Wait(duration) = action {
+                let end = session.clock() + duration;
                 self.advance_until_complete(session, end, u64::MAX);
-            } else if let Some(command) = command_of(&step, &keys, selected) {
+            } else if let Some(command) = command_of(&action, &keys, selected) {
                 // Ignore errors. The tutor rejects further commands once the task's goal is met,
                 // and by then they are not needed.
                 let _ = self.execute_command(session, command);
             }
         }
+
         let end = session.clock() + GRACE;
         self.advance_until_complete(session, end, u64::MAX);
         if self.step_state == StepState::Complete {
@@ -140,19 +165,27 @@ impl Tutor {
         }
     }
 
+    /// Restarts the current task and completes it with its first solution.
+    pub(super) fn show_first_solution(
+        &mut self,
+        session: &mut Session,
+    ) -> Result<(), &'static str> {
+        self.show(session, 0)
+    }
+
     /// Checks whether user commands are currently allowed.
     ///
     /// # Errors
     /// Returns a message for the learner if they are not.
     pub fn may_act(&self, session: &Session) -> Result<(), &'static str> {
-        if self.saved_run.is_some() {
+        if self.is_free_play() {
             return Ok(());
         }
         match (self.current_step(), self.step_state) {
             _ if self.is_finished => Err("the lesson is over; F continues this run in the lab"),
             (LessonStep::Do(_), StepState::Open) => {
-                let began = self.step_start_snapshot().position().moves;
-                if session.in_past() && session.position().moves < began {
+                let task_start = self.step_start_snapshot().position();
+                if session.in_past() && session.position().moves < task_start.moves {
                     return Err("this is before the task began; End returns to the present");
                 }
                 if self.faults_left(session) == Some(0) {
@@ -176,14 +209,14 @@ impl Tutor {
     /// Returns how many more faults the learner may inject in the current task, or `None` if there
     /// is no limit.
     pub fn faults_left(&self, session: &Session) -> Option<u32> {
-        let LessonStep::Do(Task { faults: Some(most), .. }) = self.current_step() else {
+        let LessonStep::Do(Task { faults: Some(limit), .. }) = self.current_step() else {
             return None;
         };
-        let began = self.step_start_snapshot().clock();
-        let is_fault = |(at, command): &&(Instant, RunCommand)| {
-            *at > began && matches!(command, RunCommand::Inject { .. })
-        };
-        Some(most.saturating_sub(session.commands().iter().filter(is_fault).count() as u32))
+        let task_start = self.step_start_snapshot().clock();
+        let injections = session.commands().iter().filter(|(at, command)| {
+            *at > task_start && matches!(command, RunCommand::Inject { .. })
+        });
+        Some(limit.saturating_sub(injections.count() as u32))
     }
 
     /// Applies a user command to the run. Returns the ID of the injected fault, if any.
@@ -197,7 +230,7 @@ impl Tutor {
         command: RunCommand,
     ) -> Result<Option<FaultId>, &'static str> {
         let command = match self.current_step() {
-            LessonStep::Do(task) if self.saved_run.is_none() => {
+            LessonStep::Do(task) if !self.is_free_play() => {
                 apply_key_overrides(command, &task.keys)
             }
             _ => command,
@@ -213,24 +246,28 @@ impl Tutor {
     /// Returns whether `command` would inject a fault that is already present, which is treated as
     /// an accidental repeated key press. Tasks that limit the number of faults allow repeats.
     fn is_duplicate_fault(&self, session: &Session, command: &RunCommand) -> bool {
-        let (LessonStep::Do(Task { faults: None, .. }), RunCommand::Inject { fault, .. }) =
-            (self.current_step(), command)
-        else {
+        let RunCommand::Inject { fault: new_fault, .. } = command else { return false };
+        let is_unlimited_task =
+            matches!(self.current_step(), LessonStep::Do(Task { faults: None, .. }));
+        // Before the learner's first action in this task, a command cannot be a repeated press.
+        if !is_unlimited_task || self.is_free_play() || !self.has_acted {
             return false;
-        };
-        let has_status = |(known, stage): &(Fault, lab::FaultStatus)| {
-            known.spec == *fault && *stage != lab::FaultStatus::Healed
-        };
-        self.saved_run.is_none() && self.acted && session.faults().iter().any(has_status)
+        }
+        let faults = session.faults();
+        faults
+            .iter()
+            .any(|(fault, status)| fault.spec == *new_fault && *status != FaultStatus::Healed)
     }
 
     /// Returns whether every solution of the current task injects a fault.
     fn needs_fault(&self) -> bool {
-        let injects = |it: &Move| matches!(it, Move::Inject(_) | Move::For(..) | Move::Press(_));
-        matches!(self.current_step(), LessonStep::Do(task)
-            if task.solutions.iter().all(|moves| moves.iter().any(injects)))
+        let LessonStep::Do(task) = self.current_step() else { return false };
+        let is_injection =
+            |action: &Move| matches!(action, Move::Inject(_) | Move::For(..) | Move::Press(_));
+        task.solutions.iter().all(|solution| solution.iter().any(is_injection))
     }
 
+    /// Applies a command to the run if that is allowed, and checks whether it completes the task.
     pub(super) fn execute_command(
         &mut self,
         session: &mut Session,
@@ -240,7 +277,9 @@ impl Tutor {
         // A mechanism that is switched on in preparation for a fault must not start the clock.
         let is_preparation = matches!(command, RunCommand::Set { .. }) && self.needs_fault();
         let fault = session.apply(command);
-        self.acted |= !is_preparation;
+        if !is_preparation {
+            self.has_acted = true;
+        }
         self.judge(session);
         Ok(fault)
     }
@@ -248,13 +287,15 @@ impl Tutor {
     /// Advances the run to `target` in at most `moves_max` simulation steps, stopping early if the
     /// lesson step completes. Returns `false` if more simulation steps are needed.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
-        if self.saved_run.is_some() {
+        if self.is_free_play() {
             return session.advance_to(target, moves_max);
         }
-        if !self.runs() {
+        if !self.is_clock_running() {
             return true;
         }
-        if let (StepState::PlayingOutcome, Some(end)) = (self.step_state, self.outcome_time()) {
+        if self.step_state == StepState::PlayingOutcome
+            && let Some(end) = self.outcome_time()
+        {
             let arrived = session.advance_to(target.min(end), moves_max);
             if arrived && session.clock() >= end {
                 self.step_state = StepState::Complete;
@@ -267,7 +308,8 @@ impl Tutor {
         self.advance_until_complete(session, target, moves_max)
     }
 
-    /// Advances the run to `target`, or until the lesson step completes.
+    /// Advances the run to `target`, or until the lesson step completes. Unlike `advance`, it does
+    /// so even if the clock is stopped. Returns `false` if `moves_max` steps were not enough.
     pub(super) fn advance_until_complete(
         &mut self,
         session: &mut Session,
@@ -280,20 +322,22 @@ impl Tutor {
             }
             _ => target,
         };
-        // The lesson step's goal may already hold, so `is_first` forces one check, at the first
-        // event that is not a message, timer or disk write. After that, the goal is checked only
-        // after events that can affect it.
-        let mut is_first = true;
+        // The lesson step's goal may already hold, so `needs_first_check` forces one check, at the
+        // first event that is not a message, timer or disk write. After that, the goal is checked
+        // only after events that can affect it.
+        let mut needs_first_check = true;
         for _ in 0..moves_max {
-            let before = session.next_record();
+            let first_new_record = session.next_record();
             let arrived = session.advance_to(target, 1);
-            if !session.in_past() && self.may_affect_condition(session, before, is_first) {
-                is_first = false;
+            if !session.in_past()
+                && self.may_affect_condition(session, first_new_record, needs_first_check)
+            {
+                needs_first_check = false;
                 self.judge(session);
             }
             if arrived {
                 self.judge(session);
-                self.miss_if_past_limit(session);
+                self.end_watch_if_timed_out(session);
             }
             if arrived || self.step_state != StepState::Open {
                 return true;
@@ -302,38 +346,43 @@ impl Tutor {
         false
     }
 
-    /// Returns whether the trace records since `before` may have completed the current lesson step.
-    /// Messages, timers and disk writes are ignored, unless the step's predicate must be checked
-    /// after every simulation step.
-    fn may_affect_condition(&self, session: &Session, before: EventId, is_first: bool) -> bool {
-        let Some(awaited) = self.completion_predicate() else { return false };
-        if needs_check_at_every_step(awaited) {
+    /// Returns whether the trace records since `first_new_record` may have completed the current
+    /// lesson step. Messages, timers and disk writes are ignored, unless the step's predicate must
+    /// be checked after every simulation step.
+    fn may_affect_condition(
+        &self,
+        session: &Session,
+        first_new_record: EventId,
+        needs_first_check: bool,
+    ) -> bool {
+        let Some(condition) = self.completion_predicate() else { return false };
+        if needs_check_at_every_step(condition) {
             return true;
         }
-        let mut new = (before.0..session.next_record().0).map(EventId);
-        new.any(|id| {
-            session.record(id).is_none_or(|record| {
-                !is_routine(record) && (is_first || is_affected_by(awaited, &record.what))
-            })
+        let new_ids = (first_new_record.0..session.next_record().0).map(EventId);
+        new_ids.map(|id| session.record(id)).any(|record| match record {
+            Some(record) if is_routine(record) => false,
+            Some(record) => needs_first_check || is_affected_by(condition, &record.what),
+            // The record is no longer in memory, so it could have been anything.
+            None => true,
         })
     }
 
     /// Completes the current lesson step if its goal or stop condition holds. Call this after
     /// changing the session directly.
     pub fn judge(&mut self, session: &Session) {
-        if self.step_state != StepState::Open || self.saved_run.is_some() || session.in_past() {
+        if self.step_state != StepState::Open || self.is_free_play() || session.in_past() {
             return;
         }
-        let start = self.step_start_snapshot();
-        let Some(awaited) = self.completion_predicate() else { return };
-        let look = self.predicate_context(session).since(start.next_record(), start.clock());
-        if let Some(found) = awaited.counted(&look) {
+        let Some(condition) = self.completion_predicate() else { return };
+        if let Some(found) = condition.counted(&self.step_context(session)) {
             self.record_event(self.current_step().name().to_owned(), found);
             self.step_state = StepState::Complete;
         }
     }
 
-    fn miss_if_past_limit(&mut self, session: &Session) {
+    /// Marks a `Watch` step's event as missed if the step's time limit has passed.
+    fn end_watch_if_timed_out(&mut self, session: &Session) {
         if let LessonStep::Watch(watch) = self.current_step()
             && self.step_state == StepState::Open
             && session.clock() >= self.step_start_snapshot().clock() + watch.limit
@@ -356,20 +405,20 @@ const fn is_routine(record: &Record) -> bool {
     )
 }
 
-/// Returns whether the event `what` can make `predicate` true. Callers use this to avoid evaluating
+/// Returns whether `event` can make `predicate` true. Callers use this to avoid evaluating
 /// the predicate, which scans the run, after every event.
-fn is_affected_by(predicate: &Predicate, what: &EventKind) -> bool {
+fn is_affected_by(predicate: &Predicate, event: &EventKind) -> bool {
     match predicate {
-        Predicate::GaveUp => matches!(what, EventKind::Client(ClientReport::GaveUp { .. })),
-        Predicate::Judged { .. } => matches!(what, EventKind::Client(ClientReport::Judged { .. })),
+        Predicate::GaveUp => matches!(event, EventKind::Client(ClientReport::GaveUp { .. })),
+        Predicate::Judged { .. } => matches!(event, EventKind::Client(ClientReport::Judged { .. })),
         Predicate::Answered { .. } | Predicate::Slowest => {
-            matches!(what, EventKind::Client(ClientReport::Returned { .. }))
+            matches!(event, EventKind::Client(ClientReport::Returned { .. }))
         }
-        Predicate::Decided(_) => matches!(what, EventKind::Noted(ProtocolEvent::Decided { .. })),
+        Predicate::Decided(_) => matches!(event, EventKind::Noted(ProtocolEvent::Decided { .. })),
         Predicate::All(parts) | Predicate::Any(parts) => {
-            parts.iter().any(|part| is_affected_by(part, what))
+            parts.iter().any(|part| is_affected_by(part, event))
         }
-        Predicate::After(_, part) => is_affected_by(part, what),
+        Predicate::After(_, part) => is_affected_by(part, event),
         _ => true,
     }
 }
@@ -395,11 +444,11 @@ fn solution_of(task: &Task, solution: usize) -> &[Move] {
 /// Converts a scripted action from a lesson file to a user command, resolving key presses with
 /// `keys` and the selected node. Returns `None` for a wait or an unknown key.
 pub(super) fn command_of(
-    step: &Move,
+    action: &Move,
     keys: &[Key],
     selected: Option<Address>,
 ) -> Option<RunCommand> {
-    Some(match step.clone() {
+    Some(match action.clone() {
         Move::Inject(fault) => RunCommand::Inject { fault, heal_after: None },
         Move::For(span, fault) => RunCommand::Inject { fault, heal_after: Some(span) },
         Move::Press(pressed) => {
@@ -416,6 +465,7 @@ pub(super) fn command_of(
 /// whose key the task has rebound, returns a command that injects the task's fault instead.
 /// Otherwise returns `command` unchanged.
 fn apply_key_overrides(command: RunCommand, keys: &[Key]) -> RunCommand {
+    // A command that already specifies when to heal its fault is left as it is.
     let RunCommand::Inject { fault, heal_after: None } = &command else { return command };
     let Some(key) = keys.iter().find(|key| key_injects(&key.key, fault)) else { return command };
     key.command(fault.target())
@@ -425,8 +475,10 @@ fn apply_key_overrides(command: RunCommand, keys: &[Key]) -> RunCommand {
 /// fault.
 fn key_injects(key: &str, fault: &FaultSpec) -> bool {
     let variant = faults::variant(fault);
-    let class = faults::FAULTS.iter().find(|class| {
-        key.starts_with(class.digit) && class.variants.iter().any(|v| v.name == variant.name)
+    let is_digit_of_class = faults::FAULTS.iter().any(|class| {
+        key.starts_with(class.digit)
+            && class.variants.iter().any(|other| other.name == variant.name)
     });
-    class.is_some() && key.chars().nth(1).is_none_or(|letter| letter == variant.letter)
+    // The digit selects the fault's class, and the letter, if there is one, its variant.
+    is_digit_of_class && key.chars().nth(1).is_none_or(|letter| letter == variant.letter)
 }

@@ -1,4 +1,7 @@
 //! The learner's score, and whether it reaches the pass mark.
+//!
+//! A *check* is a step whose first answer counts towards the score. An exam has two halves, and the
+//! learner must pass both: on-call cases, which its file lists as `Say` steps, and questions.
 
 use super::{StepState, Tutor};
 use crate::lessons::format::LessonStep;
@@ -20,65 +23,88 @@ impl Score {
     pub const fn passes(self) -> bool {
         self.right >= self.needed()
     }
+}
 
-    /// Returns the scores of the on-call cases, which only an exam has, and of the questions.
-    pub(super) fn halves<'a>(
-        checks: impl Iterator<Item = (&'a LessonStep, &'a Answer)>,
-    ) -> [Score; 2] {
-        let [mut cases, mut questions] = [Score { right: 0, asked: 0 }; 2];
+/// The scores of an attempt's two halves.
+#[derive(Clone, Copy)]
+pub(crate) struct Halves {
+    /// The on-call cases, which only an exam has.
+    pub cases: Score,
+    pub questions: Score,
+}
+
+impl Halves {
+    pub(super) fn tally<'a>(checks: impl Iterator<Item = (&'a LessonStep, &'a Answer)>) -> Halves {
+        let mut cases = Score { right: 0, asked: 0 };
+        let mut questions = Score { right: 0, asked: 0 };
         for (step, answer) in checks {
             let half = if matches!(step, LessonStep::Say(_)) { &mut cases } else { &mut questions };
             half.asked += 1;
-            half.right += usize::from(answer.right);
+            if answer.right {
+                half.right += 1;
+            }
         }
-        [cases, questions]
+        Halves { cases, questions }
+    }
+
+    pub(super) const fn both_pass(self) -> bool {
+        self.cases.passes() && self.questions.passes()
     }
 }
 
 impl Tutor {
-    /// Returns whether the answer to a step is scored. A prediction is not, because it comes before the
-    /// teaching. Nor is a trial of fixes, whose results give the answer, unlike the clues in an exercise
-    /// without tasks.
+    /// Returns whether the answer to a step counts towards the score.
     pub(super) fn is_check(&self, step: &LessonStep) -> bool {
-        match step {
-            _ if self.lesson.exam => true,
-            LessonStep::Predict(_) | LessonStep::Compare(_) | LessonStep::Say(_) => false,
-            _ if step.has_open_probes() && self.task_count() > 0 => false,
-            _ => step.scene().is_none_or(|scene| scene.until.is_none()),
+        if self.lesson.exam {
+            return true;
         }
+        if matches!(step, LessonStep::Say(_)) {
+            return false;
+        }
+        // A prediction is not scored, because it is made before the lesson has taught the answer. A
+        // question whose own run continues after the answer (`until`) is a prediction too.
+        let is_prediction = matches!(step, LessonStep::Predict(_) | LessonStep::Compare(_))
+            || step.scene().is_some_and(|scene| scene.until.is_some());
+        // In an exercise with a task, a question's experiments (probes) try out fixes. The results
+        // give the answer away, so it is not scored. Without a task, they are only clues.
+        let is_trial_of_fixes = step.has_open_probes() && self.task_count() > 0;
+        !is_prediction && !is_trial_of_fixes
     }
 
     /// Lists the checks that this attempt has put to the learner, each with its first answer.
-    pub(crate) fn checks(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
-        let steps = self.lesson.beats.iter().filter(|step| self.is_check(step));
+    pub(crate) fn scored_answers(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
+        let steps = self.lesson.steps().iter().filter(|step| self.is_check(step));
         steps.filter_map(|step| Some((step, self.first_answers.get(step.name())?)))
     }
 
     pub(crate) fn score(&self) -> Score {
-        let [cases, questions] = self.halves();
+        let Halves { cases, questions } = self.halves();
         Score { right: cases.right + questions.right, asked: cases.asked + questions.asked }
     }
 
-    pub(crate) fn halves(&self) -> [Score; 2] {
-        Score::halves(self.checks())
+    pub(crate) fn halves(&self) -> Halves {
+        Halves::tally(self.scored_answers())
     }
 
     /// Returns whether the attempt passes. An exercise that is a single task also needs the
     /// learner's own solution.
     pub(crate) fn passes(&self) -> bool {
-        self.halves().into_iter().all(Score::passes) && !self.was_only_task_shown()
+        self.halves().both_pass() && !self.was_only_task_shown()
     }
 
+    /// Returns whether the exercise is a single task with at most one scored question, and the
+    /// learner had the task's solution shown.
     pub(super) fn was_only_task_shown(&self) -> bool {
         self.last_shown_task.is_some() && self.task_count() == 1 && self.score().asked <= 1
     }
 
     fn task_count(&self) -> usize {
-        self.lesson.beats.iter().filter(|step| matches!(step, LessonStep::Do(_))).count()
+        self.lesson.steps().iter().filter(|step| matches!(step, LessonStep::Do(_))).count()
     }
 
-    /// Returns a number that differs between attempts and between learners.
-    pub(crate) fn sitting(&self) -> u32 {
+    /// Returns the number that selects an exam's on-call cases. It differs between attempts and,
+    /// through the salt (a saved random number), between learners.
+    pub(crate) fn case_seed(&self) -> u32 {
         self.attempt.saturating_add(self.saved_progress.salt())
     }
 
@@ -90,20 +116,21 @@ impl Tutor {
         self.answers.insert(name, answer);
     }
 
+    /// Ends the lesson, and records whether the attempt passed.
     pub(super) fn finish(&mut self) {
         self.is_finished = true;
         self.record_result();
     }
 
-    /// Records the pass if the learner has just solved the task that decides it, and only its explanation
-    /// is left. Returns whether it did.
+    /// Records the pass if the learner has just solved the task that decides it, and only its
+    /// explanation is left. Returns whether it did.
     pub(crate) fn pass_if_solved(&mut self) -> bool {
         let is_solved = matches!(self.current_step(), LessonStep::Do(_))
             && self.step_state == StepState::Complete;
         if !is_solved || self.has_result() {
             return false;
         }
-        let is_decided = self.lesson.beats[self.step_index + 1..]
+        let is_decided = self.lesson.steps()[self.step_index + 1..]
             .iter()
             .all(|step| matches!(step, LessonStep::Explain(_) | LessonStep::End(_)));
         if !is_decided || !self.passes() {
@@ -119,10 +146,12 @@ impl Tutor {
             let is_pass = self.passes();
             self.saved_progress.record_result(is_pass);
             // An earlier version of the lesson may have had more steps.
-            self.saved_progress.reached = self.saved_progress.reached.max(self.lesson.beats.len());
+            self.saved_progress.reached =
+                self.saved_progress.reached.max(self.lesson.steps().len());
         }
     }
 
+    /// Returns whether this attempt has been recorded as passed or failed.
     pub(super) const fn has_result(&self) -> bool {
         self.saved_progress.finished >= self.attempt
     }

@@ -1,9 +1,14 @@
 //! Shuffling and reseeding of questions, so that learners cannot memorise an option number or a
 //! run.
+//!
+//! An exam is a function of two numbers: how many attempts the learner has finished, and their
+//! *salt*, a saved random number that differs between learners.
+//!
+//! `exam_paper` selects and orders the questions, which is cheap. `reseeded` then picks the seed of
+//! a question's run, which needs a simulation. `shuffle_if_exam` does both.
 
 use super::Tutor;
 use crate::lessons::format::{Lesson, LessonStep};
-use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 
 /// Each attempt at an exam adds this much to the seeds. Lessons use seeds below this value, so an
@@ -12,10 +17,10 @@ const SEED_STRIDE: u64 = 1_000;
 /// Maximum number of seeds to try when looking for a run that contains the events that an exam
 /// question refers to.
 const SEEDS_MAX: u64 = 4;
-/// Ends the name of a question that looks like the one with the rest of that name, but is another.
+/// Marks a pair of similar questions: `NAME-twin` looks like `NAME`, but is a different question.
 const TWIN: &str = "-twin";
 
-/// Permutes items; the same seed gives the same order.
+/// Permutes items (Fisher-Yates). The same seed gives the same order.
 fn shuffle<T>(items: &mut [T], seed: u64) {
     let mut state = seed;
     for last in (1..items.len()).rev() {
@@ -26,6 +31,7 @@ fn shuffle<T>(items: &mut [T], seed: u64) {
 
 /// Shuffles the options of a question.
 pub(crate) fn shuffle_options(step: &mut LessonStep, seed: u64) {
+    // Mix in the step's name, so that each question gets a permutation of its own.
     let seed = step.name().bytes().fold(seed, |hash, byte| mix(hash ^ u64::from(byte)));
     match step {
         LessonStep::Predict(question) | LessonStep::Quiz(question) => {
@@ -36,35 +42,45 @@ pub(crate) fn shuffle_options(step: &mut LessonStep, seed: u64) {
     }
 }
 
-/// Keeps half of the questions that have a twin or are one. A learner's attempts alternate between
+/// Keeps half of the questions that belong to a pair. A learner's attempts alternate between
 /// the halves, so that no attempt repeats a question of the one before.
-fn draw_half(steps: &mut Vec<LessonStep>, number: u32, salt: u32) {
-    let has = |name: &str| steps.iter().any(|it| it.name() == name && it.is_question());
-    let is_paired =
-        |name: &&str| name.strip_suffix(TWIN).map_or_else(|| has(&format!("{name}{TWIN}")), has);
+fn draw_half(steps: &mut Vec<LessonStep>, attempts: u32, salt: u32) {
+    let names = steps.iter().map(LessonStep::name);
     let mut pool: Vec<String> =
-        steps.iter().map(LessonStep::name).filter(is_paired).map(str::to_owned).collect();
-    // Without a salt, the first half is the exam of earlier releases, which may be under way.
-    pool.order_by_key(|name| name.ends_with(TWIN));
+        names.filter(|name| has_twin(steps, name)).map(str::to_owned).collect();
+    // Put the originals before the twins. A learner without a salt (0) then gets the originals
+    // first, which is the exam of earlier releases. They may be in the middle of that exam.
+    pool.sort_by_key(|name| name.ends_with(TWIN));
     if salt > 0 {
         shuffle(&mut pool, salt.into());
     }
     let (first, second) = pool.split_at(pool.len() / 2);
-    let left_out = if number.is_multiple_of(2) { second } else { first };
+    let left_out = if attempts.is_multiple_of(2) { second } else { first };
     steps.retain(|step| left_out.iter().all(|name| name != step.name()));
 }
 
-const fn first_seed(number: u32, salt: u32) -> u64 {
-    (number as u64 + salt as u64 + 1) * SEED_STRIDE
+/// Returns whether `steps` has the other question of the pair that `name` belongs to.
+fn has_twin(steps: &[LessonStep], name: &str) -> bool {
+    let twin_name = match name.strip_suffix(TWIN) {
+        Some(original) => original.to_owned(),
+        None => format!("{name}{TWIN}"),
+    };
+    steps.iter().any(|step| step.name() == twin_name && step.is_question())
 }
 
-/// Returns the questions and options of the exam in their order after `number` attempts.
-pub(super) fn paper(mut lesson: Lesson, number: u32, salt: u32) -> Lesson {
-    let seed = first_seed(number, salt);
-    draw_half(&mut lesson.beats, number, salt);
+/// Returns the attempt's base seed. The `+ 1` keeps even the first attempt off the lessons' seeds.
+const fn first_seed(attempts: u32, salt: u32) -> u64 {
+    (attempts as u64 + salt as u64 + 1) * SEED_STRIDE
+}
+
+/// Returns the questions and options of the exam in their order after this many attempts.
+pub(super) fn exam_paper(mut lesson: Lesson, attempts: u32, salt: u32) -> Lesson {
+    let seed = first_seed(attempts, salt);
+    draw_half(&mut lesson.beats, attempts, salt);
     for step in &mut lesson.beats {
         shuffle_options(step, seed);
     }
+    // Shuffle each sequence of consecutive questions. All other steps keep their positions.
     let is_quiz = |step: &LessonStep| matches!(step, LessonStep::Quiz(_));
     for questions in lesson.beats.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
         shuffle(questions, seed);
@@ -72,28 +88,32 @@ pub(super) fn paper(mut lesson: Lesson, number: u32, salt: u32) -> Lesson {
     lesson
 }
 
-/// Gives a step of the exam the seed that it has after `number` attempts. This simulates its run.
-pub(super) fn reseeded(exam: &Lesson, step: &LessonStep, number: u32, salt: u32) -> LessonStep {
-    let first = first_seed(number, salt);
+/// Gives a step of the exam the seed that it has after this many attempts. This simulates its run.
+pub(super) fn reseeded(exam: &Lesson, step: &LessonStep, attempts: u32, salt: u32) -> LessonStep {
+    let first = first_seed(attempts, salt);
+    // Take the first seed whose run has every event that the question's feedback refers to.
     for offset in first..first + SEEDS_MAX {
         let mut candidate = step.clone();
         let Some(scene) = candidate.scene_mut() else { break };
         scene.seed += offset;
-        let alone = Lesson { beats: vec![candidate.clone()], ..exam.clone() };
-        if Tutor::start_at_question(alone, 0, 0).is_some() {
+        let single_question = Lesson { beats: vec![candidate.clone()], ..exam.clone() };
+        if Tutor::start_at_question(single_question, 0, 0).is_some() {
             return candidate;
         }
     }
     step.clone()
 }
 
-/// Returns the exam as it appears after `number` attempts, with new seeds and with questions and
-/// options shuffled.
-pub(super) fn shuffled_exam(lesson: Lesson, number: u32, salt: u32) -> Lesson {
-    let mut exam = paper(lesson, number, salt);
+/// Returns an exam as it appears after this many attempts, with new seeds and with questions and
+/// options shuffled. Any other lesson is returned as it is.
+pub(super) fn shuffle_if_exam(lesson: Lesson, attempts: u32, salt: u32) -> Lesson {
+    if !lesson.exam {
+        return lesson;
+    }
+    let mut exam = exam_paper(lesson, attempts, salt);
     let steps = std::mem::take(&mut exam.beats);
-    let beats = steps.iter().map(|step| reseeded(&exam, step, number, salt)).collect();
-    Lesson { beats, ..exam }
+    exam.beats = steps.iter().map(|step| reseeded(&exam, step, attempts, salt)).collect();
+    exam
 }
 
 #[cfg(test)]

@@ -5,19 +5,22 @@
 //! lessons, because interleaving helps to distinguish similar concepts (Kornell and Bjork 2008).
 //!
 //! This module does not read the clock; callers supply the date.
+//!
+//! [`due`] lists the questions to ask, each as a [`Card`]. [`Tutor::review`] then starts a lesson
+//! at one of them. A schedule holds the next due `day` and the `gap` in days since the last review.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use super::shuffle_questions::shuffle_options;
-use super::{StepState, Tutor};
+use super::{CONFIDENCE_MAX, Tutor};
 use crate::lab::Session;
-use crate::lab::parse::source_map::Step::Item;
-use crate::lessons::format::{Lesson, LessonStep, extract_text};
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lessons::builtin::index_of;
+use crate::lessons::format::{Lesson, LessonStep, Tag, extract_text};
 use crate::lessons::page_content::Input;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::{EXAM, LESSONS};
-use crate::sim::collections::Sort;
 
 /// Maximum number of questions in a review (about five minutes).
 pub const CARDS_MAX: usize = 8;
@@ -43,7 +46,9 @@ pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> 
     let mut cards = due_answered_questions(lessons, today);
     let mut vocabulary = vocabulary_cards(lessons, today);
     vocabulary.retain(|card| !cards.contains(card));
+    // Alternate the two kinds, starting with an answered question.
     for (index, card) in vocabulary.into_iter().take(VOCABULARY_CARDS).enumerate() {
+        // The exam questions go at indices 1, 3, 5, or at the end if the list is shorter.
         cards.insert((2 * index + 1).min(cards.len()), card);
     }
     cards
@@ -52,23 +57,24 @@ pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> 
 /// Lists the exam questions that can be mixed into today's review. A question qualifies if the
 /// learner has finished the lesson that it covers and it is not scheduled for a later day.
 fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
-    let is_finished = |name: &str| lessons.get(name).is_some_and(|kept| kept.finished > 0);
-    let exam = lessons.get(EXAM);
+    let no_schedule = BTreeMap::new();
+    let schedule = lessons.get(EXAM).map_or(&no_schedule, |progress| &progress.due);
     // If an exam question was already reviewed today, offer no more. Otherwise each finished review
     // would immediately be followed by another batch of exam questions.
-    let mut schedule = exam.into_iter().flat_map(|kept| kept.due.values());
-    if schedule.any(|due| due.day.checked_sub(due.gap) == Some(today)) {
+    if schedule.values().any(|due| due.day.checked_sub(due.gap) == Some(today)) {
         return Vec::new();
     }
-    let due_on =
-        |step: &LessonStep| exam.and_then(|kept| kept.due.get(step.name())).map(|due| due.day);
-    let steps = built_in(EXAM).into_iter().flat_map(|exam| &exam.beats);
-    let mut steps: Vec<&LessonStep> = steps
-        .filter(|step| {
-            step.recommended_lesson().is_some_and(is_finished) && due_on(step) <= Some(today)
-        })
+    let Some(exam) = built_in(EXAM) else { return Vec::new() };
+
+    let is_finished = |name: &str| lessons.get(name).is_some_and(|progress| progress.finished > 0);
+    let due_day = |step: &LessonStep| schedule.get(step.name()).map(|due| due.day);
+    let mut steps: Vec<&LessonStep> = exam
+        .steps()
+        .iter()
+        .filter(|step| step.recommended_lesson().is_some_and(is_finished))
+        .filter(|step| due_day(step).is_none_or(|day| day <= today))
         .collect();
-    steps.order_by_key(|step| due_on(step));
+    steps.sort_by_key(|step| due_day(step));
     steps
         .iter()
         .map(|step| Card { lesson: EXAM.to_owned(), beat: step.name().to_owned() })
@@ -79,29 +85,39 @@ fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> V
 pub(crate) fn built_in(name: &str) -> Option<&'static Lesson> {
     static PARSED: [OnceLock<Option<Lesson>>; LESSONS.len()] =
         [const { OnceLock::new() }; LESSONS.len()];
-    let index = LESSONS.iter().position(|(known, _)| *known == name)?;
-    PARSED[index].get_or_init(|| crate::lessons::find(name)?.ok()).as_ref()
+    PARSED[index_of(name)?].get_or_init(|| crate::lessons::find(name)?.ok()).as_ref()
 }
 
 /// Lists the due questions that the learner has answered before.
 fn due_answered_questions(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
-    let all = lessons.iter().flat_map(|(lesson, kept)| {
-        kept.due_questions(today).map(move |(urgency, step)| (urgency, lesson, step))
-    });
-    // Saved progress may hold answers to questions that have since been removed from their lesson.
-    // Leave those out of the review.
-    let exists = |(_, lesson, name): &(u8, &String, &str)| {
-        let is_same = |step: &LessonStep| step.name() == *name && step.is_question();
-        built_in(lesson).is_none_or(|lesson| lesson.beats.iter().any(is_same))
-    };
-    let mut all: Vec<(u8, &String, &str)> = all.filter(exists).collect();
-    all.order_by_key(|(urgency, ..)| *urgency);
+    let mut by_urgency: Vec<(u8, Card)> = Vec::new();
+    for (lesson, progress) in lessons {
+        for question in progress.due_questions(today) {
+            if !is_removed(lesson, question.step) {
+                let card = Card { lesson: lesson.clone(), beat: question.step.to_owned() };
+                by_urgency.push((question.urgency, card));
+            }
+        }
+    }
+    by_urgency.sort_by_key(|(urgency, _)| *urgency);
+    interleave_lessons(by_urgency.into_iter().map(|(_, card)| card).collect())
+}
+
+/// Returns whether a built-in lesson no longer has a question. Saved progress may still hold an
+/// answer to it.
+fn is_removed(lesson: &str, question: &str) -> bool {
+    let Some(lesson) = built_in(lesson) else { return false };
+    !lesson.steps().iter().any(|step| step.name() == question && step.is_question())
+}
+
+/// Reorders cards so that each is the first remaining one from a different lesson than the previous
+/// card, if there is one.
+fn interleave_lessons(mut remaining: Vec<Card>) -> Vec<Card> {
     let mut cards: Vec<Card> = Vec::new();
-    while !all.is_empty() {
-        let last = cards.last().map(|card| &card.lesson);
-        let other = all.iter().position(|(_, lesson, _)| Some(*lesson) != last).unwrap_or(0);
-        let (_, lesson, step) = all.remove(other);
-        cards.push(Card { lesson: lesson.clone(), beat: step.to_owned() });
+    while !remaining.is_empty() {
+        let previous_lesson = cards.last().map(|card| &card.lesson);
+        let next = remaining.iter().position(|card| Some(&card.lesson) != previous_lesson);
+        cards.push(remaining.remove(next.unwrap_or(0)));
     }
     cards
 }
@@ -110,52 +126,62 @@ impl Tutor {
     /// Asks one question of a lesson again, with shuffled options. It uses a new seed unless the
     /// text names a specific node or the lesson is about an incident. Returns `None` if the lesson
     /// no longer has the question.
-    pub fn review(lesson: &Lesson, step: &str, turn: u64) -> Option<(Tutor, Session)> {
+    ///
+    /// `turn` is any number that changes between reviews, such as the day. It selects the seed and
+    /// the order of the options.
+    pub fn review(lesson: &Lesson, step_name: &str, turn: u64) -> Option<(Tutor, Session)> {
         let mut lesson = lesson.clone();
+        // An exam's questions are independent, so the steps before this one need not be played.
         if lesson.exam {
-            lesson.beats.retain(|known| known.name() == step);
+            lesson.beats.retain(|step| step.name() == step_name);
         }
-        let at =
-            lesson.beats.iter().position(|known| known.name() == step && known.is_question())?;
-        let last = lesson.explain_step_index(at).unwrap_or(at);
-        // A different seed may elect a different leader, so keep the original seed if the
-        // question's text names a node.
-        let texts = extract_text::texts(&lesson);
-        let mut own = texts.iter().filter(|(path, _)| path.get(1) == Some(&Item(at)));
-        let needs_own_seed = own.any(|(_, text)| extract_text::contains_address(text))
-            || lesson.scenario.incident().is_some();
-        let others = if needs_own_seed { 0 } else { SEEDS_MAX };
-        shuffle_options(&mut lesson.beats[at], turn);
-        if let LessonStep::Predict(question) | LessonStep::Quiz(question) = &mut lesson.beats[at] {
+        let question_index = lesson
+            .steps()
+            .iter()
+            .position(|step| step.name() == step_name && step.is_question())?;
+        let feedback_index = lesson.explain_step_index(question_index).unwrap_or(question_index);
+
+        // Try new seeds first, and fall back on the original one (offset 0). Each turn has its own
+        // block of `SEEDS_MAX` offsets.
+        let mut seed_offsets = Vec::new();
+        if !needs_original_seed(&lesson, question_index) {
+            seed_offsets.extend((1..=SEEDS_MAX).map(|number| turn * SEEDS_MAX + number));
+        }
+        seed_offsets.push(0);
+
+        let step = &mut lesson.beats[question_index];
+        shuffle_options(step, turn);
+        // A review does not ask the learner to type a reason.
+        if let LessonStep::Predict(question) | LessonStep::Quiz(question) = step {
             question.reason = false;
         }
-        (1..=others).map(|k| turn * SEEDS_MAX + k).chain([0]).find_map(|offset| {
-            let mut lesson = lesson.clone();
-            lesson.seed += offset;
-            let scenes = lesson.beats.iter_mut().filter_map(LessonStep::scene_mut);
-            scenes.for_each(|scene| scene.seed += offset);
-            Tutor::start_at_question(lesson, at, last)
+        seed_offsets.into_iter().find_map(|offset| {
+            Tutor::start_at_question(
+                with_seed_offset(&lesson, offset),
+                question_index,
+                feedback_index,
+            )
         })
     }
 
-    /// Starts the lesson and skips to the question at index `at`. `last` is the index of the step
-    /// that gives its feedback. Returns `None` if the run lacks an event that the feedback refers
+    /// Starts the lesson and skips to the question at `question_index`, whose feedback is in the
+    /// step at `feedback_index`. Returns `None` if the run lacks an event that the feedback refers
     /// to.
     pub(super) fn start_at_question(
         lesson: Lesson,
-        at: usize,
-        last: usize,
+        question_index: usize,
+        feedback_index: usize,
     ) -> Option<(Tutor, Session)> {
         let (mut tutor, mut session) = Tutor::start_unshuffled(lesson, LessonProgress::default());
-        tutor.review_end = Some(last);
-        tutor.fast_forward(&mut session, at);
-        (tutor.step_index == at && tutor.can_be_answered(&session)).then_some((tutor, session))
+        tutor.review_end = Some(feedback_index);
+        tutor.fast_forward(&mut session, question_index);
+        let is_usable = tutor.step_index == question_index && tutor.can_be_answered(&session);
+        is_usable.then_some((tutor, session))
     }
 
     /// Returns whether the learner has answered the question under review and reached its feedback.
     pub fn is_reviewed(&self) -> bool {
-        self.review_end == Some(self.step_index)
-            && matches!(self.step_state, StepState::Complete | StepState::EventMissed)
+        self.review_end == Some(self.step_index) && self.is_closed()
     }
 
     /// Returns the answer given in this attempt to the lesson step with this name.
@@ -168,7 +194,7 @@ impl Tutor {
     pub(super) fn fast_forward(&mut self, session: &mut Session, until: usize) {
         while self.step_index < until {
             match self.current_step() {
-                LessonStep::Do(_) => _ = self.show(session, 0),
+                LessonStep::Do(_) => _ = self.show_first_solution(session),
                 LessonStep::Watch(_) | LessonStep::Compare(_) => {
                     _ = self.step(session, Input::Skip);
                 }
@@ -182,22 +208,53 @@ impl Tutor {
     /// Returns whether the run contains every event that the feedback for any answer to the current
     /// question refers to.
     fn can_be_answered(&self, session: &Session) -> bool {
-        let (mut tutor, mut session) = (self.clone(), session.clone());
-        let options = tutor.current_step().asked().map_or(3, |asked| asked.options.len());
+        let mut tutor = self.clone();
+        let mut session = session.clone();
         if tutor.is_comparison_running() {
             let _ = tutor.step(&mut session, Input::Skip);
         }
-        (1..=options as u8).all(|digit| {
-            let (mut tutor, mut session) = (tutor.clone(), session.clone());
-            let answered = [digit, 3].map(|digit| tutor.step(&mut session, Input::Digit(digit)));
-            if tutor.runs() {
-                // Skip ahead to the question's outcome, because the feedback is shown only once the
-                // run has reached it.
-                let _ = tutor.step(&mut session, Input::Skip);
-            }
-            answered[0].is_ok() && tutor.is_reviewed() && tutor.build_page(&session).1.is_empty()
-        })
+        let question = self.current_step().asked();
+        // A question without options of its own offers fault, error and failure (`Tag`).
+        let option_count = question.map_or(Tag::ALL.len(), |question| question.options.len());
+        (0..option_count).all(|option| tutor.has_feedback_for(&session, option))
     }
+
+    /// Answers the current question on a copy, and returns whether its feedback is complete.
+    fn has_feedback_for(&self, session: &Session, option: usize) -> bool {
+        let mut tutor = self.clone();
+        let mut session = session.clone();
+        if tutor.step(&mut session, Input::choose(option)).is_err() {
+            return false;
+        }
+        // Not every kind of question asks for a confidence level.
+        let _ = tutor.step(&mut session, Input::Digit(CONFIDENCE_MAX));
+        if tutor.is_clock_running() {
+            // Skip ahead to the question's outcome, because the feedback is shown only once the run
+            // has reached it.
+            let _ = tutor.step(&mut session, Input::Skip);
+        }
+        tutor.is_reviewed() && tutor.build_page(&session).missing.is_empty()
+    }
+}
+
+/// Returns whether a question only fits the run with its original seed. A different seed may elect
+/// a different leader, so that is the case if the question's text names a node.
+fn needs_original_seed(lesson: &Lesson, question_index: usize) -> bool {
+    let names_node = extract_text::texts(lesson).iter().any(|(path, text)| {
+        let is_in_question = path.starts_with(&[Field("beats"), Item(question_index)]);
+        is_in_question && extract_text::contains_address(text)
+    });
+    names_node || lesson.scenario.incident().is_some()
+}
+
+/// Returns a copy of the lesson with `offset` added to the seed of each of its runs.
+fn with_seed_offset(lesson: &Lesson, offset: u64) -> Lesson {
+    let mut lesson = lesson.clone();
+    lesson.seed += offset;
+    for scene in lesson.beats.iter_mut().filter_map(LessonStep::scene_mut) {
+        scene.seed += offset;
+    }
+    lesson
 }
 
 #[cfg(test)]

@@ -1,5 +1,10 @@
 //! Manages the simulation state across lesson steps: choosing the state that a step starts from,
 //! saving its final state, and returning to an earlier step.
+//!
+//! The tutor keeps two kinds of snapshot. `step_start_snapshots` has the run at the start of each
+//! step, for going back. `side_runs` has it at the end of each step that uses the main run, by
+//! step name, for later steps to continue or search. `side_runs` also holds the runs of `Compare`
+//! steps, by run name.
 
 use super::Tutor;
 use crate::lab::Session;
@@ -7,25 +12,25 @@ use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::conditions::{NamedEvents, SideRun};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::step_start_state::StartState;
-use crate::lessons::progress::checkpoint::Step;
+use crate::lessons::progress::checkpoint::{Done, Step};
 use crate::sim::Instant;
 
 impl Tutor {
     /// Returns the run in the state in which the lesson step at index `at` starts.
     pub(super) fn initial_run(&self, at: usize) -> Session {
-        match self.lesson.beats[at].scene() {
+        match self.lesson.steps()[at].scene() {
             Some(scene) => scene.begin(&self.lesson),
             None => self.snapshot_at(self.lesson.start_state(at)).clone(),
         }
     }
 
-    /// Returns the saved snapshot of the simulation that `origin` refers to, such as the end of an
+    /// Returns the saved snapshot of the simulation that `state` refers to, such as the end of an
     /// earlier lesson step.
-    pub(crate) fn snapshot_at(&self, origin: StartState) -> &Session {
-        let name = match origin {
+    pub(crate) fn snapshot_at(&self, state: StartState) -> &Session {
+        let name = match state {
             StartState::Beginning => return &self.lesson_start,
-            StartState::End(at) => self.lesson.beats[at].name(),
-            StartState::Run(at, run) => match &self.lesson.beats[at] {
+            StartState::End(at) => self.lesson.steps()[at].name(),
+            StartState::Run(at, run) => match &self.lesson.steps()[at] {
                 LessonStep::Compare(compare) => &compare.runs[run].name,
                 _ => return &self.lesson_start,
             },
@@ -48,28 +53,40 @@ impl Tutor {
     /// Returns the named events that the lesson step at index `at` can refer to: those recorded
     /// earlier in the same run.
     pub(super) fn events_in_scope(&self, at: usize) -> NamedEvents {
-        if self.lesson.beats[at].scene().is_some() {
+        // A question with a run of its own (`scene`) shares no events with the earlier steps.
+        if self.lesson.steps()[at].scene().is_some() {
             return NamedEvents::new();
         }
-        let events = self.lesson.event_names(self.lesson.start_state(at));
-        let known = self.named_events.iter().filter(|(name, _)| events.contains(name.as_str()));
-        known.map(|(name, found)| (name.clone(), found.clone())).collect()
+        let names = self.lesson.event_names(self.lesson.start_state(at));
+        let in_scope = self.named_events.iter().filter(|(name, _)| names.contains(name.as_str()));
+        in_scope.map(|(name, event)| (name.clone(), event.clone())).collect()
+    }
+
+    /// Lists the user commands that have been issued since the current step began.
+    pub(super) fn commands_in_step(&self, session: &Session) -> Vec<Done> {
+        Step::of(self.step_start_snapshot(), session).acts
     }
 
     /// Saves the current step's user commands and the final state of its run, from which later
     /// steps may continue.
     pub(super) fn save_step_end(&mut self, session: &Session) {
+        // In an exam, store this question's feedback for the last page.
         self.withhold_feedback(session);
         self.finished_steps.truncate(self.step_index);
         self.finished_steps.push(Step::of(self.step_start_snapshot(), session));
+        // Such a step leaves the main run unchanged, so there is no final state to continue from.
         if self.lesson.uses_side_runs(self.step_index) {
             return;
         }
-        let name = self.current_step().name().to_owned();
-        let since = (self.step_start_snapshot().next_record(), self.step_start_snapshot().clock());
-        let (session, marks) = (session.clone(), self.current_run_marks.clone());
-        self.side_runs
-            .insert(name, SideRun { final_state: session.clone(), session, since, marks });
+
+        let start = self.step_start_snapshot();
+        let side_run = SideRun {
+            final_state: session.clone(),
+            session: session.clone(),
+            since: (start.next_record(), start.clock()),
+            marks: self.current_run_events.clone(),
+        };
+        self.side_runs.insert(self.current_step().name().to_owned(), side_run);
     }
 
     /// Returns to the start of the lesson step at index `at`, discarding what later steps recorded.
@@ -81,10 +98,11 @@ impl Tutor {
         let Some(start) = self.step_start_snapshots.get(at).cloned() else {
             return Err("you haven't reached this step yet");
         };
-        for step in &self.lesson.beats[at..] {
-            for name in
-                step.event_names().into_iter().chain([step.name()]).chain(step.compared_runs())
-            {
+        for step in &self.lesson.steps()[at..] {
+            let mut names = step.event_names();
+            names.push(step.name());
+            names.extend(step.compared_runs());
+            for name in names {
                 self.named_events.remove(name);
                 self.side_runs.remove(name);
             }

@@ -1,8 +1,10 @@
 //! Validates the metrics (`measures`) and live data (`shows`) that a lesson step displays.
+//!
+//! `path` locates a value in the lesson file, for error messages. `index_path(path, 1)` extends it
+//! to the second argument of a variant, such as the predicate in `Count("label", predicate)`.
 
-use super::{Validator, predicates};
+use super::{Validator, field_path, index_path, item_path};
 use crate::lab::parse::source_map::Step;
-use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::format::diagrams_and_metrics::{LiveData, Measure};
 
@@ -12,35 +14,29 @@ const METRICS_MAX: usize = 3;
 
 impl Validator<'_> {
     /// Validates the metrics that a lesson step displays (its `measures` field).
-    pub(crate) fn check_metrics(&mut self, measures: &[Measure], path: &[Step]) {
+    pub(super) fn check_metrics(&mut self, measures: &[Measure], path: &[Step]) {
         if measures.len() > METRICS_MAX {
             let message = format!("{} measures are too many for one step", measures.len());
             self.report(path, "measures", message, format!("at most {METRICS_MAX}"));
         }
         for (index, measure) in measures.iter().enumerate() {
-            self.check_metric(measure, &[path, &[Field("measures"), Item(index)]].concat());
+            self.check_metric(measure, &item_path(path, "measures", index));
         }
     }
 
     fn check_metric(&mut self, measure: &Measure, path: &[Step]) {
-        let at = |index| [path, &[Item(index)]].concat();
-        let (scope, problems) = (&self.scope, &mut self.problems);
         match measure {
-            Measure::Queue(who) => predicates::check_node_selector(who, &at(0), scope, problems),
+            Measure::Queue(selector) => self.check_node_selector(selector, &index_path(path, 0)),
             Measure::Count(_, condition) | Measure::Time(_, condition) => {
-                predicates::check_predicate(condition, &at(1), scope, problems);
+                self.check_predicate(condition, &index_path(path, 1));
             }
             Measure::Ongoing(_, property) => {
-                predicates::check_predicate(
-                    &Predicate::Found(property.clone()),
-                    path,
-                    scope,
-                    problems,
-                );
+                // `Found` takes a property name too, so its check reports an unknown one.
+                self.check_predicate(&Predicate::Found(property.clone()), path);
             }
-            Measure::After(name, measure) => {
-                predicates::check_event_exists(name, &at(0), scope, problems);
-                self.check_metric(measure, &at(1));
+            Measure::After(event, measure) => {
+                self.check_event_in_this_run(event, &index_path(path, 0));
+                self.check_metric(measure, &index_path(path, 1));
             }
             _ => {}
         }
@@ -48,21 +44,15 @@ impl Validator<'_> {
 
     /// Validates the live data, such as a queue length, that a lesson step displays (its `shows`
     /// field).
-    pub fn live_data(&mut self, all: &[LiveData], path: &[Step]) {
-        for (k, shown) in all.iter().enumerate() {
-            let path = [path, &[Field("shows"), Item(k)]].concat();
-            match shown {
+    pub(super) fn check_live_data(&mut self, requested: &[LiveData], path: &[Step]) {
+        for (index, data) in requested.iter().enumerate() {
+            let path = item_path(path, "shows", index);
+            match data {
                 LiveData::Values { since, .. } => {
-                    let path = [&path[..], &[Field("since")]].concat();
-                    predicates::check_event_exists(since, &path, &self.scope, &mut self.problems);
+                    self.check_event_in_this_run(since, &field_path(&path, "since"));
                 }
-                LiveData::Queue(who) => {
-                    predicates::check_node_selector(
-                        who,
-                        &[&path[..], &[Item(0)]].concat(),
-                        &self.scope,
-                        &mut self.problems,
-                    );
+                LiveData::Queue(selector) => {
+                    self.check_node_selector(selector, &index_path(&path, 0));
                 }
             }
         }

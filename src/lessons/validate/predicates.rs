@@ -1,21 +1,26 @@
 //! Validates the names in a predicate: properties, faults, mechanisms, nodes and events.
+//!
+//! `path` locates the predicate in the lesson file. `field_path` extends it to a named field, and
+//! `index_path` to a positional argument: in `After("crash", p)`, index 0 is the name and 1 is `p`.
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
+
+use super::{Validator, field_path, index_path};
 use crate::faults::{FAULTS, Variant};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step;
-use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::parse::translate_ron_errors::{a, did_you_mean, one_of};
+use crate::lab::parse::translate_ron_errors::{a as with_article, did_you_mean, one_of};
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::mechanisms;
 use crate::mechanisms::Mechanism;
 use crate::oracles::ORACLES;
-use crate::sim::{Address, Span};
+use crate::sim::Span;
 
 /// The names that are in scope at a point in a lesson.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Scope {
+#[derive(Default)]
+pub(super) struct Scope {
     /// Number of nodes in the scenario.
     pub node_count: u16,
     /// Names of the events that earlier lesson steps recorded in the current run.
@@ -31,198 +36,180 @@ pub(crate) struct Scope {
 const DEPTH_MAX: usize = 8;
 /// Maximum number of operands of `All` or `Any`.
 const OPERANDS_MAX: usize = 16;
+/// What an error message says that an unknown event name should be.
+const EARLIER_EVENT: &str = "event that an earlier step named";
 
-type Problems = Vec<Problem>;
-
-/// Checks that every property, fault, node or event that `predicate` names exists. `path` is its
-/// location in the lesson file.
-pub(crate) fn check_predicate(
-    predicate: &Predicate,
-    path: &[Step],
-    scope: &Scope,
-    problems: &mut Problems,
-) {
-    check_nested(predicate, path, scope, 0, problems);
-}
-
-fn check_nested(
-    predicate: &Predicate,
-    path: &[Step],
-    scope: &Scope,
-    depth: usize,
-    problems: &mut Problems,
-) {
-    let inside = |step| [path, &[step]].concat();
-    if depth > DEPTH_MAX {
-        let expected = format!("at most {DEPTH_MAX}");
-        problems.push(Problem::at(path, "this predicate is nested too deeply", expected));
-        return;
+impl Validator<'_> {
+    /// Checks that every property, fault, node or event that `predicate` names exists. `path` is
+    /// its location in the lesson file.
+    pub(super) fn check_predicate(&mut self, predicate: &Predicate, path: &[Step]) {
+        self.check_nested(predicate, path, 0);
     }
-    match predicate {
-        Predicate::All(whole) | Predicate::Any(whole) => {
-            check_operands(whole, &inside(Item(0)), scope, depth, problems);
-        }
-        Predicate::Event(name) => check_event_exists(name, &inside(Item(0)), scope, problems),
-        Predicate::Not(part) => check_nested(part, &inside(Item(0)), scope, depth + 1, problems),
-        Predicate::After(name, part) => {
-            check_event_exists(name, &inside(Item(0)), scope, problems);
-            check_nested(part, &inside(Item(1)), scope, depth + 1, problems);
-        }
-        Predicate::In(name, part) => {
-            let names = scope.runs.iter().map(String::as_str);
-            let what = "run of a comparison or name of an earlier step";
-            require_one_of(name, what, names, &inside(Item(0)), problems);
-            // The inner predicate is evaluated in another run, so it may refer to the named events
-            // of any run, not just the current one.
-            let scope = Scope { events: scope.all_events.clone(), ..scope.clone() };
-            check_nested(part, &inside(Item(1)), &scope, depth + 1, problems);
-        }
-        _ => check_leaf(predicate, path, scope, problems),
-    }
-}
 
-/// Validates a predicate that contains no other predicates. Every property, fault, mechanism or
-/// node that it names must exist.
-fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Problems) {
-    let inside = |step| [path, &[step]].concat();
-    match predicate {
-        Predicate::Found(name) | Predicate::Cleared(name) => {
-            let names = ORACLES.iter().map(|kind| kind.property);
-            require_one_of(name, "property", names, &inside(Item(0)), problems);
+    fn check_nested(&mut self, predicate: &Predicate, path: &[Step], depth: usize) {
+        if depth > DEPTH_MAX {
+            let expected = format!("at most {DEPTH_MAX}");
+            self.problems.push(Problem::at(path, "this predicate is nested too deeply", expected));
+            return;
         }
-        Predicate::Stage { fault, .. } if *fault == 0 => {
-            let path = inside(Field("fault"));
-            problems.push(Problem::at(&path, "there is no fault 0", "a number from 1"));
-        }
-        Predicate::Fault { is, on, .. } => {
-            let names = FAULTS.iter().flat_map(|class| class.variants);
-            if !names.clone().any(|variant| variant.name == is) {
-                require_one_of(
-                    is,
-                    "fault",
-                    names.map(Variant::title),
-                    &inside(Field("is")),
-                    problems,
-                );
+        match predicate {
+            Predicate::All(parts) | Predicate::Any(parts) => {
+                let list_path = index_path(path, 0);
+                self.check_count(parts.len(), 1..=OPERANDS_MAX, "predicates", &list_path);
+                for (index, part) in parts.iter().enumerate() {
+                    self.check_nested(part, &index_path(&list_path, index), depth + 1);
+                }
             }
-            check_node_selector(on, &inside(Field("on")), scope, problems);
-        }
-        Predicate::Contained { by, at } => {
-            if mechanisms::find(by).is_none() {
-                let names = mechanisms::all().map(Mechanism::title);
-                require_one_of(by, "mechanism", names, &inside(Field("by")), problems);
+            Predicate::Not(part) => self.check_nested(part, &index_path(path, 0), depth + 1),
+            Predicate::After(name, part) => {
+                self.check_event_in_this_run(name, &index_path(path, 0));
+                self.check_nested(part, &index_path(path, 1), depth + 1);
             }
-            check_node_selector(at, &inside(Field("at")), scope, problems);
+            Predicate::In(name, part) => {
+                let kind = "run of a comparison or name of an earlier step";
+                self.check_run_exists(name, kind, &index_path(path, 0));
+                // The inner predicate is evaluated in another run, so it may refer to the named
+                // events of any run, not just the current one.
+                let all_events = self.scope.all_events.clone();
+                let outer_events = std::mem::replace(&mut self.scope.events, all_events);
+                self.check_nested(part, &index_path(path, 1), depth + 1);
+                self.scope.events = outer_events;
+            }
+            _ => self.check_leaf(predicate, path),
         }
-        Predicate::Judged { node, .. } => {
-            check_node_selector(node, &inside(Field("node")), scope, problems);
+    }
+
+    /// Validates a predicate that contains no other predicates.
+    fn check_leaf(&mut self, predicate: &Predicate, path: &[Step]) {
+        match predicate {
+            Predicate::Event(name) => self.check_event_in_this_run(name, &index_path(path, 0)),
+            Predicate::Found(name) | Predicate::Cleared(name) => {
+                let properties = ORACLES.iter().map(|oracle| oracle.property).collect_vec();
+                self.require_one_of(name, "property", &properties, &index_path(path, 0));
+            }
+            Predicate::Stage { fault: 0, .. } => {
+                self.report(path, "fault", "there is no fault 0", "a number from 1");
+            }
+            Predicate::Fault { is: name, on, .. } => {
+                self.check_fault_name(name, &field_path(path, "is"));
+                self.check_node_selector(on, &field_path(path, "on"));
+            }
+            Predicate::Contained { by, at } => {
+                self.check_mechanism_name(by, &field_path(path, "by"));
+                self.check_node_selector(at, &field_path(path, "at"));
+            }
+            Predicate::Judged { node, .. } => {
+                self.check_node_selector(node, &field_path(path, "node"));
+            }
+            Predicate::Life { who, .. } => self.check_node_selector(who, &field_path(path, "who")),
+            Predicate::Leads(who)
+            | Predicate::Returned(who)
+            | Predicate::Forgot(who)
+            | Predicate::Appended(who) => self.check_node_selector(who, &index_path(path, 0)),
+            Predicate::Answered { times: 0, .. } => {
+                self.report(path, "times", "`times: 0` is always true", "a number from 1");
+            }
+            Predicate::Passed(duration) if *duration == Span::ZERO => {
+                let message = "a duration of 0 is always true";
+                let expected = "a duration such as \"2s\"";
+                self.problems.push(Problem::at(&index_path(path, 0), message, expected));
+            }
+            Predicate::Heard { from, by } => {
+                self.check_node_selector(from, &field_path(path, "from"));
+                self.check_node_selector(by, &field_path(path, "by"));
+            }
+            Predicate::Parts => {
+                let expected = "an event; only the `until` of a Compare may be `Diverged`";
+                self.problems.push(Problem::at(
+                    path,
+                    "`Diverged` needs two runs to compare",
+                    expected,
+                ));
+            }
+            _ => {}
         }
-        Predicate::Life { who: whose, .. } => {
-            check_node_selector(whose, &inside(Field("who")), scope, problems);
+    }
+
+    /// Checks that `name` is the name or the display title of a fault. Only titles are suggested.
+    fn check_fault_name(&mut self, name: &str, path: &[Step]) {
+        let variants = FAULTS.iter().flat_map(|class| class.variants);
+        if !variants.clone().any(|variant| variant.name == name) {
+            self.require_one_of(name, "fault", &variants.map(Variant::title).collect_vec(), path);
         }
-        Predicate::Leads(whose)
-        | Predicate::Returned(whose)
-        | Predicate::Forgot(whose)
-        | Predicate::Appended(whose) => {
-            check_node_selector(whose, &inside(Item(0)), scope, problems);
+    }
+
+    fn check_mechanism_name(&mut self, name: &str, path: &[Step]) {
+        if mechanisms::find(name).is_none() {
+            let titles = mechanisms::all().map(Mechanism::title).collect_vec();
+            self.require_one_of(name, "mechanism", &titles, path);
         }
-        Predicate::Answered { times, .. } if *times == 0 => {
-            let message = "`times: 0` is always true";
-            problems.push(Problem::at(&inside(Field("times")), message, "a number from 1"));
+    }
+
+    /// Checks that the nodes or the event that a node selector refers to exist.
+    pub(super) fn check_node_selector(&mut self, selector: &Who, path: &[Step]) {
+        let path = index_path(path, 0);
+        let addresses = match selector {
+            Who::Node(node) => std::slice::from_ref(node),
+            Who::Nodes(nodes) => nodes.as_slice(),
+            Who::Same(event) => return self.check_event_in_this_run(event, &path),
+            Who::Anybody | Who::Leader | Who::Follower => return,
+        };
+        let node_count = self.scope.node_count;
+        let unknown = addresses
+            .iter()
+            .find(|address| address.node().is_none_or(|number| number > node_count));
+        if let Some(node) = unknown {
+            let expected = format!("a node from n1 to n{node_count}");
+            self.problems.push(Problem::at(&path, format!("there is no node `{node}`"), expected));
         }
-        Predicate::Passed(span) if *span == Span::ZERO => {
-            let message = "a duration of 0 is always true";
-            problems.push(Problem::at(&inside(Item(0)), message, "a duration such as \"2s\""));
+    }
+
+    /// Checks that an earlier lesson step recorded an event called `name` in the current run.
+    pub(super) fn check_event_in_this_run(&mut self, name: &str, path: &[Step]) {
+        if self.scope.events.contains(name) {
+            return;
         }
-        Predicate::Heard { from, by } => {
-            check_node_selector(from, &inside(Field("from")), scope, problems);
-            check_node_selector(by, &inside(Field("by")), scope, problems);
+        let mut problem = unknown_name(name, EARLIER_EVENT, &as_strs(&self.scope.events), path);
+        if self.scope.all_events.contains(name) {
+            problem.message = format!("`{name}` happened in a different run");
+            problem.help = Some(format!("use In(\"{name}\", …) to refer to that run"));
         }
-        Predicate::Parts => {
-            let expected = "an event; only the `until` of a Compare may be `Diverged`";
-            problems.push(Problem::at(path, "`Diverged` needs two runs to compare", expected));
+        self.problems.push(problem);
+    }
+
+    /// Checks that an earlier lesson step recorded an event called `name`, in any run.
+    pub(super) fn check_event_in_any_run(&mut self, name: &str, path: &[Step]) {
+        if !self.scope.all_events.contains(name) {
+            self.problems.push(unknown_name(
+                name,
+                EARLIER_EVENT,
+                &as_strs(&self.scope.all_events),
+                path,
+            ));
         }
-        _ => {}
+    }
+
+    /// Checks that `name` is an earlier step, or a run of an earlier comparison.
+    pub(super) fn check_run_exists(&mut self, name: &str, kind: &str, path: &[Step]) {
+        if !self.scope.runs.contains(name) {
+            self.problems.push(unknown_name(name, kind, &as_strs(&self.scope.runs), path));
+        }
+    }
+
+    /// Checks that `name` is one of the `known` names.
+    pub(super) fn require_one_of(&mut self, name: &str, kind: &str, known: &[&str], path: &[Step]) {
+        if !known.contains(&name) {
+            self.problems.push(unknown_name(name, kind, known, path));
+        }
     }
 }
 
-fn check_operands(
-    parts: &[Predicate],
-    path: &[Step],
-    scope: &Scope,
-    depth: usize,
-    problems: &mut Problems,
-) {
-    if parts.is_empty() || parts.len() > OPERANDS_MAX {
-        let message = format!("the number of predicates, {}, is out of range", parts.len());
-        let expected = format!("1 to {OPERANDS_MAX} predicates");
-        problems.push(Problem::at(path, message, expected));
-    }
-    for (k, part) in parts.iter().enumerate() {
-        check_nested(part, &[path, &[Item(k)]].concat(), scope, depth + 1, problems);
-    }
+/// Says that `name` is not a `kind`, such as a property, and suggests a close match.
+fn unknown_name(name: &str, kind: &str, known: &[&str], path: &[Step]) -> Problem {
+    let message = format!("`{name}` isn't {}", with_article(kind));
+    Problem { help: did_you_mean(name, known), ..Problem::at(path, message, one_of(known)) }
 }
 
-/// Checks that the nodes or the event that a node selector refers to exist.
-pub(crate) fn check_node_selector(
-    who: &Who,
-    path: &[Step],
-    scope: &Scope,
-    problems: &mut Problems,
-) {
-    let path = [path, &[Item(0)]].concat();
-    let named = match who {
-        Who::Node(node) => std::slice::from_ref(node),
-        Who::Nodes(nodes) => nodes.as_slice(),
-        _ => &[],
-    };
-    let is_unknown = |node: &&Address| node.node().is_none_or(|number| number > scope.node_count);
-    if let Some(node) = named.iter().find(is_unknown) {
-        let message = format!("there is no node `{node}`");
-        let expected = format!("a node from n1 to n{}", scope.node_count);
-        problems.push(Problem::at(&path, message, expected));
-    }
-    if let Who::Same(name) = who {
-        check_event_exists(name, &path, scope, problems);
-    }
-}
-
-/// Checks that an earlier lesson step recorded an event called `name` in the current run.
-pub(crate) fn check_event_exists(
-    name: &str,
-    path: &[Step],
-    scope: &Scope,
-    problems: &mut Problems,
-) {
-    let names = scope.events.iter().map(String::as_str);
-    let before = problems.len();
-    require_one_of(name, "event that an earlier step named", names, path, problems);
-    if scope.all_events.contains(name) && problems.len() > before {
-        let problem = problems.last_mut().expect("it was just found");
-        problem.message = format!("`{name}` happened in a different run");
-        problem.help = Some(format!("use In(\"{name}\", …) to refer to that run"));
-    }
-}
-
-/// Checks that an earlier lesson step recorded an event called `name`, in any run.
-pub(crate) fn check_event_name(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
-    let names = scope.all_events.iter().map(String::as_str);
-    require_one_of(name, "event that an earlier step named", names, path, problems);
-}
-
-/// Checks that `found` is one of `names`, and suggests a close match if not.
-pub(crate) fn require_one_of<'a>(
-    found: &str,
-    what: &str,
-    names: impl Iterator<Item = &'a str>,
-    path: &[Step],
-    problems: &mut Problems,
-) {
-    let names: Vec<&str> = names.collect();
-    if names.contains(&found) {
-        return;
-    }
-    let mut problem = Problem::at(path, format!("`{found}` isn't {}", a(what)), one_of(&names));
-    problem.help = did_you_mean(found, &names);
-    problems.push(problem);
+fn as_strs(names: &BTreeSet<String>) -> Vec<&str> {
+    names.iter().map(String::as_str).collect()
 }

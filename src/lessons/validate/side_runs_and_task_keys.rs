@@ -1,17 +1,21 @@
 //! Validates `Compare` steps, the separate runs and experiments of questions, and the key bindings
 //! of tasks.
+//!
+//! The `path` arguments locate a value in the lesson file, so that each problem points at it.
 
-use super::{TIME_LIMIT_MAX, Validator, predicates};
+use itertools::Itertools;
+
+use super::texts::SeenEvent;
+use super::{TIME_LIMIT_MAX, Validator, field_path, item_path};
 use crate::faults::FAULTS;
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step;
-use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::lessons::conditions::predicate::Predicate;
-use crate::lessons::format::Key;
 use crate::lessons::format::learner_experiment::{PROBES_MAX, Probe};
 use crate::lessons::format::side_runs::{Compare, Scene};
+use crate::lessons::format::{Key, Move};
 use crate::sim::Span;
 
 /// Maximum number of runs that fit side by side.
@@ -20,52 +24,45 @@ pub const RUNS_MAX: usize = 5;
 impl Validator<'_> {
     /// Validates a `Compare` step, which plays several runs side by side.
     pub fn check_compare_step(&mut self, compare: &Compare, path: &[Step]) {
-        let count = compare.runs.len();
-        if !(2..=RUNS_MAX).contains(&count) {
-            let message = format!("the number of runs, {count}, is out of range");
-            self.report(path, "runs", message, format!("2 to {RUNS_MAX} runs"));
-        }
-        for (k, run) in compare.runs.iter().enumerate() {
-            let path = [path, &[Field("runs"), Item(k)]].concat();
-            self.check_name(&run.name, &[&path[..], &[Field("name")]].concat());
+        self.check_count(compare.runs.len(), 2..=RUNS_MAX, "runs", &field_path(path, "runs"));
+        for (index, run) in compare.runs.iter().enumerate() {
+            let run_path = item_path(path, "runs", index);
+            self.check_name(&run.name, &field_path(&run_path, "name"));
             self.scope.runs.insert(run.name.clone());
+            // A run's name also names an event: the point at which the run diverges.
             self.scope.all_events.insert(run.name.clone());
-            self.check_override(run.with.as_deref(), &path);
-            for (k, step) in run.change.iter().enumerate() {
-                self.check_scripted_action(
-                    step,
-                    &[],
-                    &[&path[..], &[Field("change"), Item(k)]].concat(),
-                );
-            }
+            self.check_changes(run.with.as_deref(), &run.change, &run_path);
         }
-        if let Some(hidden) = &compare.hide {
-            let path = [path, &[Field("hide")]].concat();
-            predicates::check_node_selector(hidden, &path, &self.scope, &mut self.problems);
+
+        if let Some(selector) = &compare.hide {
+            self.check_node_selector(selector, &field_path(path, "hide"));
         }
+        // `Parts` ("the runs diverge") is valid only here, and `check_predicate` would reject it.
         if compare.until != Predicate::Parts {
-            let path = [path, &[Field("until")]].concat();
-            predicates::check_predicate(&compare.until, &path, &self.scope, &mut self.problems);
+            self.check_predicate(&compare.until, &field_path(path, "until"));
         }
         self.check_time_limit(compare.limit, path);
+
         self.scope.all_events.insert(compare.name.clone());
-        self.check_text(&compare.text, path, "text", false);
-        match (compare.asked(), compare.options.is_empty()) {
-            (Some(asked), _) => self.question(asked, path, false),
-            (None, false) => {
-                self.report(path, "options", "there are options but no question", "a `question`");
-            }
-            (None, true) => {}
+        self.check_text(&compare.text, path, "text");
+        if let Some(question) = compare.asked() {
+            self.check_question_with_feedback(question, path);
+        } else if !compare.options.is_empty() {
+            self.report(path, "options", "there are options but no question", "a `question`");
         }
     }
 
-    /// Validates a scenario override in `--set` syntax, from the `with` field of a comparison run
-    /// or experiment.
-    pub fn check_override(&mut self, with: Option<&str>, path: &[Step]) {
-        if let Some(Err(wrong)) = with.map(|with| overrides::set(self.scenario, with)) {
-            let path = [path, &[Field("with")]].concat();
-            let Wording { message, expected, help } = wrong.wording;
-            self.problems.push(Problem { path, message, expected, help });
+    /// Validates what a comparison run or an experiment changes: a scenario override in `--set`
+    /// syntax (its `with` field), and scripted actions (its `change` field).
+    fn check_changes(&mut self, setting: Option<&str>, actions: &[Move], path: &[Step]) {
+        if let Some(setting) = setting
+            && let Err(error) = overrides::set(self.scenario, setting)
+        {
+            let Wording { message, expected, help } = error.wording;
+            self.problems.push(Problem { path: field_path(path, "with"), message, expected, help });
+        }
+        for (index, action) in actions.iter().enumerate() {
+            self.check_scripted_action(action, &[], &item_path(path, "change", index));
         }
     }
 
@@ -80,48 +77,38 @@ impl Validator<'_> {
     /// Validates the separate run that a question is about, if it has one.
     pub fn check_question_run(&mut self, scene: Option<&Scene>, path: &[Step]) {
         let Some(scene) = scene else { return };
-        let path = [path, &[Field("scene")]].concat();
-        if let Some(Err(problem)) = scene.scenario.as_ref().map(|world| world.scenario().check()) {
-            self.problems.push(problem.under(&[&path[..], &[Field("scenario")]].concat()));
+        let path = field_path(path, "scene");
+        // Check node names against the question's own scenario, and restore the count afterwards.
+        let lesson_node_count = self.scope.node_count;
+        if let Some(reference) = &scene.scenario {
+            let scenario = reference.scenario();
+            if let Err(problem) = scenario.check() {
+                self.problems.push(problem.under(&field_path(&path, "scenario")));
+            }
+            self.scope.node_count = scenario.nodes;
         }
-        let nodes = scene.scenario.as_ref().map_or(self.scope.node_count, |it| it.scenario().nodes);
-        let lesson_nodes = std::mem::replace(&mut self.scope.node_count, nodes);
-        if let Some(hidden) = &scene.hide {
-            let path = [&path[..], &[Field("hide")]].concat();
-            predicates::check_node_selector(hidden, &path, &self.scope, &mut self.problems);
+
+        if let Some(selector) = &scene.hide {
+            self.check_node_selector(selector, &field_path(&path, "hide"));
         }
-        for (k, planned) in scene.faults.iter().enumerate() {
-            let path = [&path[..], &[Field("faults"), Item(k), Field("fault")]].concat();
-            self.fault(&planned.fault, &path);
+        for (index, planned) in scene.faults.iter().enumerate() {
+            let planned_path = item_path(&path, "faults", index);
+            self.check_fault(&planned.fault, &field_path(&planned_path, "fault"));
         }
-        self.scope.node_count = lesson_nodes;
+        self.scope.node_count = lesson_node_count;
     }
 
     /// Checks that each of a task's key bindings overrides an existing fault-injection key and
     /// defines a valid fault.
-    pub fn check_key_bindings(&mut self, keys: &[Key], path: &[Step]) {
-        for (k, key) in keys.iter().enumerate() {
-            let path = [path, &[Field("keys"), Item(k)]].concat();
-            let letters = |digit| {
-                let classes = FAULTS.iter().filter(move |class| class.digit == digit);
-                classes.flat_map(|class| class.variants).map(|variant| variant.letter)
-            };
-            let mut pressed = key.key.chars();
-            let known = match (pressed.next(), pressed.next(), pressed.next()) {
-                (Some(digit), Some(letter), None) => letters(digit).any(|known| known == letter),
-                (Some(digit), None, None) => letters(digit).count() == 1,
-                _ => false,
-            };
-            if !known {
+    pub fn check_key_bindings(&mut self, bindings: &[Key], path: &[Step]) {
+        for (index, binding) in bindings.iter().enumerate() {
+            let path = item_path(path, "keys", index);
+            if !is_fault_key(&binding.key) {
+                let message = format!("`{}` isn't the key of a fault", binding.key);
                 let expected = "a digit and a letter, such as `4s`; `faultlab classes` lists them";
-                self.report(
-                    &path,
-                    "key",
-                    format!("`{}` isn't the key of a fault", key.key),
-                    expected,
-                );
+                self.report(&path, "key", message, expected);
             }
-            self.fault(&key.does, &[&path[..], &[Field("does")]].concat());
+            self.check_fault(&binding.does, &field_path(&path, "does"));
         }
     }
 
@@ -131,20 +118,27 @@ impl Validator<'_> {
             let message = format!("the number of probes, {}, is out of range", probes.len());
             self.report(path, "probes", message, format!("at most {PROBES_MAX}"));
         }
-        for (k, probe) in probes.iter().enumerate() {
-            let path = [path, &[Field("probes"), Item(k)]].concat();
-            self.check_text(&probe.tries, &path, "tries", false);
-            self.check_text(&probe.text, &path, "text", true);
-            self.check_override(probe.with.as_deref(), &path);
-            for (k, step) in probe.change.iter().enumerate() {
-                self.check_scripted_action(
-                    step,
-                    &[],
-                    &[&path[..], &[Field("change"), Item(k)]].concat(),
-                );
-            }
-            let path = [&path[..], &[Field("finds")]].concat();
-            predicates::check_predicate(&probe.finds, &path, &self.scope, &mut self.problems);
+        for (index, probe) in probes.iter().enumerate() {
+            let path = item_path(path, "probes", index);
+            self.check_text(&probe.tries, &path, "tries");
+            self.check_text_with(&probe.text, &path, "text", SeenEvent::Available);
+            self.check_changes(probe.with.as_deref(), &probe.change, &path);
+            self.check_predicate(&probe.finds, &field_path(&path, "finds"));
         }
     }
+}
+
+/// Returns whether `keys` inject a fault: the digit of a class and the letter of a variant, or the
+/// digit alone if the class has only one variant.
+fn is_fault_key(keys: &str) -> bool {
+    match keys.chars().collect_vec()[..] {
+        [digit] => variant_letters(digit).count() == 1,
+        [digit, letter] => variant_letters(digit).contains(&letter),
+        _ => false,
+    }
+}
+
+fn variant_letters(digit: char) -> impl Iterator<Item = char> {
+    let classes = FAULTS.iter().filter(move |class| class.digit == digit);
+    classes.flat_map(|class| class.variants).map(|variant| variant.letter)
 }

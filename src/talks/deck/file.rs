@@ -1,16 +1,23 @@
-//! The talk file of version 2. `docs/writing-talks.md` describes it for authors.
+//! Reads a talk file of version 2. `docs/writing-talks.md` describes the format for authors.
+//!
+//! The file is a list of slides. It is converted into two forms:
+//!
+//! - A `CourseLesson`, so that the lesson player can simulate and draw it. Each slide becomes a
+//!   *beat*: one sentence or question. A slide that changes the run or its picture begins a new
+//!   lesson *step*, and any other slide joins the previous one.
+//! - The public `Talk` type, which has the texts without markup, for notes and handouts.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::{Deck, Slide};
+use super::{Deck, Slide, SlideAnswer};
 use crate::faults::FaultSpec;
 use crate::lab::parse::source_map::{
     self,
     Step::{Field, Item},
 };
-use crate::lab::scenario::validate::require;
+use crate::lab::scenario::validate::{Checked, require};
 use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::course::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
 use crate::lessons::course::{CourseLesson, markup};
@@ -19,10 +26,14 @@ use crate::sim::Span;
 use crate::sim::script::directive::Payload;
 use crate::talks::format::Homework;
 use crate::talks::from_replay_or_lesson::{caption_step, single_run};
-use crate::talks::{Answer, Question, Run, Talk, TalkStep, validate};
+use crate::talks::{Answer, Question, Run, Talk, TalkPosition, TalkStep, validate};
 
+/// The version of the talk file format that this module reads.
 const VERSION: u32 = 2;
+/// The version of the lesson format into which a talk file is converted.
+const LESSON_VERSION: u32 = 3;
 
+/// A talk file as it is written.
 #[derive(Deserialize)]
 #[serde(rename = "Talk", deny_unknown_fields)]
 struct File {
@@ -36,7 +47,7 @@ struct File {
     seed: u64,
     #[serde(default)]
     faults: BTreeMap<String, FaultSpec>,
-    slides: Vec<Written>,
+    slides: Vec<FileSlide>,
     #[serde(default)]
     homework: Option<Homework>,
     /// How to solve the homework, for the answer sheet.
@@ -48,35 +59,45 @@ struct File {
     sources: Vec<String>,
 }
 
+/// A slide as it is written in the file. The fields from `setup` to `chain` are those of a lesson
+/// `Step`.
 #[derive(Deserialize)]
 #[serde(rename = "Slide", deny_unknown_fields)]
-struct Written {
+struct FileSlide {
     name: String,
+    /// Starts new runs with these script lines. If absent, the previous runs continue.
     #[serde(default)]
     setup: Option<Vec<String>>,
     #[serde(default)]
     scenario: Option<ScenarioRef>,
+    /// Setting overrides for the scenario.
     #[serde(default)]
     with: String,
     #[serde(default)]
     seed: Option<u64>,
+    /// Runs to show side by side.
     #[serde(default)]
     runs: Vec<Variant>,
+    /// The nodes, messages and other items that the picture draws.
     #[serde(default)]
     cast: Option<Vec<Member>>,
+    /// Display names for clients, nodes and properties.
     #[serde(default)]
     names: Option<BTreeMap<String, String>>,
     #[serde(default)]
     view: Option<View>,
+    /// The arrangement of the picture's cards, one string for each row.
     #[serde(default)]
     seats: Option<Vec<String>>,
+    /// Labels for the fault, the error and the failure, each with the condition for it.
     #[serde(default)]
     chain: Vec<(String, String)>,
-    /// What the poll takes for granted.
+    /// Background that the audience needs to answer the poll.
     #[serde(default)]
     context: String,
     #[serde(default)]
     poll: Option<Question>,
+    /// The script lines that the slide plays, such as `crash n1`.
     #[serde(default)]
     play: Vec<String>,
     #[serde(default)]
@@ -87,33 +108,120 @@ struct Written {
     duration: Span,
 }
 
-/// Version 1 has neither of these fields.
+/// Returns whether the text is of version 2. A talk of version 1 has neither of these fields.
 pub(in crate::talks) fn is_deck(text: &str) -> bool {
-    ["version", "slides"].iter().any(|it| source_map::locate_field(text, it).is_some())
+    ["version", "slides"].iter().any(|field| source_map::locate_field(text, field).is_some())
 }
 
-impl Written {
-    fn slide(&self, index: usize, continues: bool) -> Slide {
-        let answers = self.poll.iter().flat_map(|it| &it.answers);
-        Slide {
-            name: self.name.clone(),
-            headline: self.headline.to_uppercase(),
-            caption: self.caption.clone(),
-            question: self.poll.as_ref().map(|it| it.question.clone()),
-            answers: answers
-                .map(|it| (it.text().to_owned(), it.misconception().is_none()))
-                .collect(),
-            index,
-            continues,
-            context: self.context.clone(),
-            stage: None,
+/// Parses and validates a file, and fills in the `{values}` in its captions and questions.
+pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {
+    let (mut talk, mut deck) = parse(name, text)?;
+    // A placeholder gets its value from the slide's picture, which notes and handouts do not have.
+    // So play each slide that has a placeholder, and store its filled-in texts.
+    for (index, step) in talk.beats.iter_mut().enumerate() {
+        let slide = &deck.slides[index];
+        let has_placeholder = slide.caption.contains('{')
+            || slide.question.as_ref().is_some_and(|question| question.contains('{'));
+        if !has_placeholder {
+            continue;
+        }
+
+        let shown = deck.show(TalkPosition::stands(index));
+        step.says = shown.caption.plain();
+        if let Some(poll) = &mut step.asks
+            && let Some(question) = shown.question
+        {
+            poll.question = question.plain();
+        }
+    }
+    Ok(talk)
+}
+
+/// Parses and validates a file, without playing its slides.
+pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
+    let file: File = read_ron(name, text)?;
+
+    let mut steps: Vec<Step> = Vec::new();
+    let mut slides = Vec::new();
+    for (index, written) in file.slides.iter().enumerate() {
+        let new_step = written.new_step(steps.last());
+        slides.push(Slide { index, continues: new_step.is_none(), ..written.to_slide() });
+        steps.extend(new_step);
+        steps.last_mut().expect("the first slide begins one").beats.push(written.to_beat());
+    }
+
+    let mut lesson = file.to_lesson(steps);
+    let mut talk = file.to_talk(text);
+    file.resolve_and_check(&mut talk, &mut lesson)
+        .map_err(|problem| at_slide(problem, &lesson).report(name, text))?;
+    Ok((
+        talk,
+        Deck { solution: file.solution, is_authored: true, ..Deck::of_lesson(lesson, slides) },
+    ))
+}
+
+impl File {
+    fn to_lesson(&self, steps: Vec<Step>) -> CourseLesson {
+        CourseLesson {
+            version: LESSON_VERSION,
+            title: self.title.clone(),
+            question: None,
+            goal: self.goal.clone(),
+            puzzle: None,
+            exercises: Vec::new(),
+            moments: Vec::new(),
+            minutes: 0,
+            sources: self.sources.clone(),
+            scenario: self.scenario.clone(),
+            seed: self.seed,
+            faults: self.faults.clone(),
+            steps,
+            takeaway: None,
+            incident: None,
+            next: None,
         }
     }
 
-    /// Returns the step that this slide begins, if it changes the run or how it is drawn.
-    fn step(&self, before: Option<&Step>) -> Option<Step> {
-        let kept = before.filter(|_| self.cast.is_none());
-        let step = Step {
+    /// Builds a talk that carries the file's `source`, from which `Talk::deck` rebuilds the slides.
+    fn to_talk(&self, source: &str) -> Talk {
+        let run = single_run(self.scenario.clone(), self.seed);
+        Talk {
+            title: self.title.clone(),
+            goal: self.goal.clone(),
+            words: self.terms.clone(),
+            runs: vec![Run { with: Some(Payload::Talk.encode(source)), ..run }],
+            beats: self.slides.iter().map(FileSlide::to_talk_step).collect(),
+            homework: self.homework.clone(),
+            discussion: self.discussion.clone(),
+            sources: self.sources.clone(),
+        }
+    }
+
+    /// Looks up the scenarios that the two forms of this file name, and validates both forms.
+    fn resolve_and_check(&self, talk: &mut Talk, lesson: &mut CourseLesson) -> Checked {
+        let message = format!("version {} is not one that this program reads", self.version);
+        let expected = format!("{VERSION}, or no `version` for a talk with `runs` and `steps`");
+        require(self.version == VERSION, &[Field("version")], message, expected)?;
+
+        let run = &mut talk.runs[0];
+        run.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
+        run.scenario().check().map_err(|problem| problem.under(&[Field("scenario")]))?;
+        validate::check_talk(talk)?;
+
+        require(
+            self.homework.is_some() || self.solution.is_empty(),
+            &[Field("solution")],
+            "there is nothing to solve",
+            "a `homework` too",
+        )?;
+        lesson.prepare()
+    }
+}
+
+impl FileSlide {
+    /// Returns the lesson step that this slide begins, if it changes the run or how it is drawn.
+    fn new_step(&self, previous: Option<&Step>) -> Option<Step> {
+        let mut step = Step {
             setup: self.setup.clone(),
             scenario: self.scenario.clone(),
             with: self.with.clone(),
@@ -122,47 +230,67 @@ impl Written {
             chain: self.chain.clone(),
             ..Step::default()
         };
-        let is_same = kept.is_some()
-            && step == Step::default()
-            && self.view.is_none()
-            && self.names.is_none()
-            && self.seats.is_none();
-        (!is_same).then(|| Step {
-            cast: self.cast.as_ref().or(kept.map(|it| &it.cast)).cloned().unwrap_or_default(),
-            names: self.names.as_ref().or(kept.map(|it| &it.names)).cloned().unwrap_or_default(),
-            seats: self.seats.as_ref().or(kept.map(|it| &it.seats)).cloned().unwrap_or_default(),
-            view: self.view.or(kept.map(|it| it.view)).unwrap_or_default(),
+
+        // A slide without a cast, which lists what to draw, inherits the previous slide's picture.
+        if let Some(cast) = &self.cast {
+            step.cast.clone_from(cast);
+        } else if let Some(previous) = previous {
+            let changes_picture =
+                self.view.is_some() || self.names.is_some() || self.seats.is_some();
+            // The slide changes neither the run nor the picture, so it joins the previous step.
+            if step == Step::default() && !changes_picture {
+                return None;
+            }
+            step.cast.clone_from(&previous.cast);
+            step.names.clone_from(&previous.names);
+            step.seats.clone_from(&previous.seats);
+            step.view = previous.view;
+        }
+
+        Some(Step {
+            // The slide's own fields override the inherited ones.
+            names: self.names.clone().unwrap_or(step.names),
+            seats: self.seats.clone().unwrap_or(step.seats),
+            view: self.view.unwrap_or(step.view),
             ..step
         })
     }
 
-    fn beat(&self) -> Beat {
+    fn to_slide(&self) -> Slide {
+        let answers = self.poll.iter().flat_map(|poll| &poll.answers).map(|answer| SlideAnswer {
+            text: answer.text().to_owned(),
+            is_right: answer.is_right(),
+        });
+        Slide {
+            name: self.name.clone(),
+            headline: self.headline.to_uppercase(),
+            caption: self.caption.clone(),
+            question: self.poll.as_ref().map(|poll| poll.question.clone()),
+            answers: answers.collect(),
+            context: self.context.clone(),
+            ..Slide::default()
+        }
+    }
+
+    fn to_beat(&self) -> Beat {
         let play = self.play.clone();
         let Some(poll) = &self.poll else { return Beat::Say { text: self.caption.clone(), play } };
-        let choice = |answer: &Answer| match answer.clone() {
+        let options = poll.answers.iter().cloned().map(|answer| match answer {
             Answer::Right(text, why) => Choice::Right(text, why),
             Answer::Wrong(text, why) => Choice::Wrong(text, why),
-        };
+        });
         Beat::Ask {
             name: self.name.clone(),
             intro: String::new(),
             text: poll.question.clone(),
-            options: poll.answers.iter().map(choice).collect(),
+            options: options.collect(),
             play,
         }
     }
 
-    fn released(&self) -> TalkStep {
-        let answer = |answer: &Answer| match answer.clone() {
-            Answer::Right(text, why) => Answer::Right(markup::plain(&text), why),
-            Answer::Wrong(text, why) => Answer::Wrong(markup::plain(&text), why),
-        };
-        let asks = self.poll.as_ref().map(|it| Question {
-            question: markup::plain(&it.question),
-            answers: it.answers.iter().map(answer).collect(),
-        });
+    fn to_talk_step(&self) -> TalkStep {
         TalkStep {
-            asks,
+            asks: self.poll.as_ref().map(without_markup),
             notes: self.notes.clone(),
             takes: self.duration,
             shows: self.headline.clone(),
@@ -171,99 +299,32 @@ impl Written {
     }
 }
 
-/// Moves a problem from a step of the lesson, or of the released talk, to its slide.
+fn without_markup(poll: &Question) -> Question {
+    let answers = poll.answers.iter().map(|answer| match answer {
+        Answer::Right(text, why) => Answer::Right(markup::plain(text), why.clone()),
+        Answer::Wrong(text, why) => Answer::Wrong(markup::plain(text), why.clone()),
+    });
+    Question { question: markup::plain(&poll.question), answers: answers.collect() }
+}
+
+/// Translates a problem's path from the generated lesson or `Talk` to the slides of the file.
 pub(super) fn at_slide(mut problem: Problem, lesson: &CourseLesson) -> Problem {
-    let first = |step: usize| lesson.steps[..step].iter().map(|it| it.beats.len()).sum::<usize>();
-    let (slide, inside) = match &problem.path[..] {
-        [Field("steps"), Item(step), Field("beats"), Item(beat), inside @ ..] => {
-            (first(*step) + beat, inside)
+    let (slide, subpath) = match &problem.path[..] {
+        [Field("steps"), Item(step), Field("beats"), Item(beat), subpath @ ..] => {
+            (first_slide_of(lesson, *step) + beat, subpath)
         }
-        [Field("steps"), Item(step), inside @ ..] => (first(*step), inside),
-        [Field("beats"), Item(slide), inside @ ..] => (*slide, inside),
+        [Field("steps"), Item(step), subpath @ ..] => (first_slide_of(lesson, *step), subpath),
+        // The `beats` of a `Talk` are its steps, one for each slide.
+        [Field("beats"), Item(slide), subpath @ ..] => (*slide, subpath),
         [Field("steps" | "beats")] => return Problem { path: vec![Field("slides")], ..problem },
         _ => return problem,
     };
-    let inside = if inside == [Field("shows")] { &[Field("headline")] } else { inside };
-    problem.path = [&[Field("slides"), Item(slide)], inside].concat();
+    // A talk step's `shows` field comes from the slide's `headline`.
+    let subpath = if subpath == [Field("shows")] { &[Field("headline")] } else { subpath };
+    problem.path = [&[Field("slides"), Item(slide)], subpath].concat();
     problem
 }
 
-pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
-    let file: File = read_ron(name, text)?;
-    let (mut steps, mut slides) = (Vec::<Step>::new(), Vec::new());
-    for (index, it) in file.slides.iter().enumerate() {
-        let step = it.step(steps.last());
-        slides.push(it.slide(index, step.is_none()));
-        steps.extend(step);
-        steps.last_mut().expect("the first slide begins one").beats.push(it.beat());
-    }
-    let File { title, goal, scenario, seed, faults, sources, .. } = file;
-    let mut lesson = CourseLesson {
-        version: 3,
-        title,
-        question: None,
-        goal,
-        puzzle: None,
-        exercises: Vec::new(),
-        moments: Vec::new(),
-        minutes: 0,
-        sources,
-        scenario,
-        seed,
-        faults,
-        steps,
-        takeaway: None,
-        incident: None,
-        next: None,
-    };
-    let run =
-        Run { with: Some(Payload::Talk.wrap(text)), ..single_run(lesson.scenario.clone(), seed) };
-    let mut talk = Talk {
-        title: lesson.title.clone(),
-        goal: lesson.goal.clone(),
-        words: file.terms,
-        runs: vec![run],
-        beats: file.slides.iter().map(Written::released).collect(),
-        homework: file.homework,
-        discussion: file.discussion,
-        sources: lesson.sources.clone(),
-    };
-    let version = format!("version {} is not one that this program reads", file.version);
-    let checked = require(
-        file.version == VERSION,
-        &[Field("version")],
-        version,
-        format!("{VERSION}, or no `version` for a talk with `runs` and `steps`"),
-    )
-    .and_then(|()| talk.runs[0].scenario.put_in_place(&[Field("scenario"), Item(0)]))
-    .and_then(|()| talk.runs[0].scenario().check().map_err(|it| it.under(&[Field("scenario")])))
-    .and_then(|()| validate::first_problem(&talk).map_or(Ok(()), Err))
-    .and_then(|()| {
-        require(
-            talk.homework.is_some() || file.solution.is_empty(),
-            &[Field("solution")],
-            "there is nothing to solve",
-            "a `homework` too",
-        )
-    })
-    .and_then(|()| lesson.prepare());
-    checked.map_err(|problem| at_slide(problem, &lesson).report(name, text))?;
-    Ok((talk, Deck { solution: file.solution, ..Deck::of_lesson(lesson, slides, true) }))
-}
-
-pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {
-    let (mut talk, mut deck) = parse(name, text)?;
-    // Notes and handouts have no picture to take a value from.
-    for (index, step) in talk.beats.iter_mut().enumerate() {
-        let slide = &deck.slides[index];
-        if slide.question.iter().chain([&slide.caption]).any(|it| it.contains('{')) {
-            let shown = deck.show(crate::talks::TalkPosition::stands(index));
-            step.says = shown.sentence.plain();
-            step.asks
-                .iter_mut()
-                .zip(shown.question)
-                .for_each(|(asks, it)| asks.question = it.plain());
-        }
-    }
-    Ok(talk)
+fn first_slide_of(lesson: &CourseLesson, step_index: usize) -> usize {
+    lesson.steps[..step_index].iter().map(|step| step.beats.len()).sum()
 }

@@ -1,9 +1,12 @@
-//! A lesson as slides: one for each beat, and a poll for each question or task.
+//! Converts a lesson of the course into slides.
+//!
+//! A lesson is a sequence of *beats*: sentences, questions and tasks. Each beat becomes one slide,
+//! and a question or a task becomes a poll.
 
 use std::sync::Arc;
 
 use super::{Deck, Slide};
-use crate::lessons::course::format::{Beat, ChoiceTexts, Member};
+use crate::lessons::course::format::{Beat, Member};
 use crate::lessons::course::player::Player;
 use crate::lessons::course::{CourseLesson, markup};
 use crate::sim::Span;
@@ -11,75 +14,99 @@ use crate::sim::script::directive::Payload;
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::talks::{Answer, Question, Run, Talk, TalkStep};
 
-const TOLD_TIME: Span = Span::secs(20);
+/// The speaking time of a slide without a poll.
+const STATEMENT_TIME: Span = Span::secs(20);
 
-/// Plays every beat, since only that tells which action solves a task.
-fn slides(lesson: &CourseLesson) -> Vec<(Slide, TalkStep)> {
-    let mut all = Vec::new();
-    Player::visit_all(Arc::new(lesson.clone()), &mut |open, outcomes| {
-        // A dashboard is too small for a lecture hall, and a poll needs one right answer.
-        let is_right = |outcome: &Player| outcome.turn().chosen[0].is_right;
-        let has_dashboard =
-            open.step().cast.iter().any(|it| matches!(it, Member::Dashboard { .. }));
-        let (beat, index) = (open.beat(), open.position().0 - 1);
-        let name = match beat {
-            _ if has_dashboard => return,
-            Beat::Say { .. } => format!("beat {}", index + 1),
-            Beat::Ask { name, .. } | Beat::Try { name, .. } => name.clone(),
-        };
-        let mut slide = Slide { name, caption: beat.text(), index, ..Slide::default() };
-        let mut step = TalkStep {
-            takes: TOLD_TIME,
-            ..caption_step(&slide.name, Span::ZERO, &open.text().plain())
-        };
-        if let Some(right) = outcomes.iter().position(is_right) {
-            let reply = |outcome: &Player| {
-                outcome.reply().map(|reply| reply.phrase.plain()).unwrap_or_default()
-            };
-            let answer = |(place, (outcome, choice)): (usize, (&Player, ChoiceTexts<'_>))| {
-                if place == right {
-                    Answer::Right(choice.label.to_owned(), String::new())
-                } else {
-                    Answer::Wrong(markup::plain(choice.label), reply(outcome))
-                }
-            };
-            let offered = || {
-                outcomes
-                    .iter()
-                    .zip(beat.choices())
-                    .enumerate()
-                    .filter(|(place, it)| *place == right || !is_right(it.0))
-            };
-            let answers: Vec<_> = offered().map(answer).collect();
-            // A handout has no picture beside its questions.
-            let question =
-                format!("{} {}", open.turn().picture().describe(), step.says).trim().to_owned();
-            slide.question =
-                Some(std::mem::replace(&mut slide.caption, beat.choices()[right].reply.to_owned()));
-            step = TalkStep {
-                asks: Some(Question { question, answers }),
-                ..caption_step(&slide.name, Span::ZERO, &reply(&outcomes[right]))
-            };
-        }
-        all.push((slide, step));
-    });
-    all
+/// A beat as a slide with markup, and as a step of the `Talk` in plain text.
+struct ConvertedBeat {
+    slide: Slide,
+    step: TalkStep,
 }
 
-pub(super) fn deck(lesson: CourseLesson) -> Deck {
-    let slides = slides(&lesson).into_iter().map(|it| it.0).collect();
-    Deck::of_lesson(lesson, slides, false)
-}
-
+/// Builds a talk that carries the lesson's `source`, from which `Talk::deck` rebuilds the slides.
 pub(in crate::talks) fn of_lesson(lesson: &CourseLesson, source: &str) -> Talk {
     let run = Run {
-        with: Some(Payload::Lesson.wrap(source)),
+        with: Some(Payload::Lesson.encode(source)),
         ..single_run(lesson.scenario.clone(), lesson.seed)
     };
     Talk {
         runs: vec![run],
-        beats: slides(lesson).into_iter().map(|it| it.1).collect(),
+        beats: convert_beats(lesson).into_iter().map(|beat| beat.step).collect(),
         sources: lesson.sources.clone(),
         ..empty_talk(lesson.title.clone(), lesson.goal.clone())
     }
+}
+
+/// Builds the slides themselves. `Talk::deck` calls this for a talk that `of_lesson` has made.
+pub(super) fn deck(lesson: CourseLesson) -> Deck {
+    let slides = convert_beats(&lesson).into_iter().map(|beat| beat.slide).collect();
+    Deck::of_lesson(lesson, slides)
+}
+
+/// Plays and converts every beat. Only playing a task shows which of its actions solves it.
+fn convert_beats(lesson: &CourseLesson) -> Vec<ConvertedBeat> {
+    let mut beats = Vec::new();
+    Player::visit_all(Arc::new(lesson.clone()), &mut |player, outcomes| {
+        // Skip a beat whose picture includes a dashboard, which is too small for a lecture hall.
+        // The `cast` lists what the picture draws.
+        let cast = &player.step().cast;
+        if !cast.iter().any(|member| matches!(member, Member::Dashboard { .. })) {
+            beats.push(convert_beat(player, outcomes));
+        }
+    });
+    beats
+}
+
+/// Converts the beat that `player` is at. `outcomes` has the player after each possible choice.
+fn convert_beat(player: &Player, outcomes: &[Player]) -> ConvertedBeat {
+    let beat = player.beat();
+    let number = player.index() + 1;
+    let name = match beat {
+        Beat::Say { .. } => format!("beat {number}"),
+        Beat::Ask { name, .. } | Beat::Try { name, .. } => name.clone(),
+    };
+    let plain_text = player.text().plain();
+    let mut slide = Slide { name, index: number - 1, ..Slide::default() };
+
+    // A beat without a right choice becomes a statement. Any other becomes a poll.
+    let Some(right_index) = outcomes.iter().position(is_right) else {
+        slide.caption = beat.text();
+        let step = caption_step(&slide.name, Span::ZERO, &plain_text);
+        return ConvertedBeat { slide, step: TalkStep { takes: STATEMENT_TIME, ..step } };
+    };
+    slide.question = Some(beat.text());
+    beat.choices()[right_index].reply.clone_into(&mut slide.caption);
+
+    // Start the question with a description of its picture, because a handout has no pictures.
+    let question = format!("{} {plain_text}", player.turn().picture().describe());
+    let poll = Question {
+        question: question.trim().to_owned(),
+        answers: poll_answers(beat, outcomes, right_index),
+    };
+    let step = caption_step(&slide.name, Span::ZERO, &reply(&outcomes[right_index]));
+    ConvertedBeat { slide, step: TalkStep { asks: Some(poll), ..step } }
+}
+
+/// Lists the wrong choices and the one at `right_index`. A task may have further solutions, but a
+/// poll needs exactly one right answer.
+fn poll_answers(beat: &Beat, outcomes: &[Player], right_index: usize) -> Vec<Answer> {
+    let mut answers = Vec::new();
+    for (index, (outcome, choice)) in outcomes.iter().zip(beat.choices()).enumerate() {
+        if index == right_index {
+            answers.push(Answer::Right(choice.label.to_owned(), String::new()));
+        } else if !is_right(outcome) {
+            answers.push(Answer::Wrong(markup::plain(choice.label), reply(outcome)));
+        }
+    }
+    answers
+}
+
+/// Returns whether the one choice that led to `outcome` was right.
+fn is_right(outcome: &Player) -> bool {
+    outcome.turn().chosen[0].is_right
+}
+
+/// Returns the lesson's feedback on a choice, in plain text.
+fn reply(outcome: &Player) -> String {
+    outcome.reply().map(|reply| reply.phrase.plain()).unwrap_or_default()
 }

@@ -1,43 +1,109 @@
-//! A textbook moment or a saved script as slides: one for each thing that it does.
+//! Converts a scenario's script into slides.
+//!
+//! A *script* drives a run by hand, with lines that deliver a message, fire a timer or crash a
+//! node. The run is divided into *segments*, one for each such action, and each segment becomes a
+//! slide. If the run violates a guarantee, a last slide says so.
 
-use super::{Deck, Slide, Source};
+use super::{ChainStage, Deck, Slide, Source};
 use crate::lab::assessment::Assessment;
-use crate::lab::{Names, Scenario};
+use crate::lab::{Names, Scenario, Session};
 use crate::lessons::course::script::{ScriptRun, Segment, Subject};
 use crate::lessons::format::ScenarioRef;
 use crate::oracles::display_names;
 use crate::sim::Span;
-use crate::sim::script::{Fate, Pattern, Sentence, directive};
+use crate::sim::script::{Interception, Pattern, Sentence, directive};
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::talks::{Run, Talk, TalkStep};
 
 const SLIDE_TIME: Span = Span::secs(30);
-/// Indices into the stages: fault, error and failure.
-const FAULT: usize = 0;
-const FAILURE: usize = 2;
 
-fn message(pattern: &Pattern) -> String {
-    let name = if pattern.name == "*" {
-        "Every message".to_owned()
-    } else {
-        format!("The {} message", pattern.name)
-    };
-    let [from, to] = [("from", pattern.from), ("to", pattern.to)]
-        .map(|(word, end)| end.map(|it| format!(" {word} {it}")).unwrap_or_default());
-    format!("{name}{from}{to}")
+/// Makes a talk of a scenario's script. It has no steps if the script does nothing.
+pub(crate) fn of_script(scenario: Scenario, seed: u64) -> Talk {
+    let protocol = scenario.protocol.entry().display_name();
+    let goal = format!("A run of {protocol}, one message at a time.");
+    let mut talk = empty_talk(scenario.title.clone(), goal);
+
+    for slide in deck(&scenario, seed).slides {
+        let step = caption_step(&slide.name, Span::ZERO, &slide.caption);
+        talk.beats.push(TalkStep { shows: slide.headline, takes: SLIDE_TIME, ..step });
+    }
+    // An opening line that has only a caption cites the script's source.
+    if let Some(line) = scenario.script().next()
+        && line.text.is_empty()
+    {
+        talk.sources.push(line.caption.to_owned());
+    }
+
+    // `Talk` has no field for slides. Put a marker (an empty directive) in the run's `with` field,
+    // which tells `Talk::deck` to rebuild them from the scenario's script.
+    let run = single_run(ScenarioRef::Inline(Box::new(scenario)), seed);
+    talk.runs.push(Run { with: Some(directive::encode("")), ..run });
+    talk
 }
 
-/// Returns a headline for a segment, and a sentence in case the script has none.
+/// Plays the script, and builds its slides.
+pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
+    let run = Box::new(ScriptRun::new(scenario, seed));
+    let names = Names::of(scenario);
+    let (mut segments, final_session) = run.segments();
+
+    let mut slides = Vec::new();
+    for (index, segment) in segments.iter().enumerate() {
+        let (headline, default_caption) = describe(segment);
+        let caption = if segment.caption.is_empty() {
+            // Replace addresses with names: `n4` may become `db`.
+            names.tell(&default_caption)
+        } else {
+            segment.caption.clone()
+        };
+        let stage = is_fault(&segment.subject).then_some(ChainStage::Fault);
+        slides.push(Slide { stage, ..slide(index, headline, caption) });
+    }
+
+    // If a guarantee was violated, add a slide that stays on the end of the last segment.
+    if let Some(ending) = segments.last().map(Segment::end)
+        && let Some(caption) = describe_violation(&final_session)
+    {
+        slides.push(Slide {
+            stage: Some(ChainStage::Failure),
+            ..slide(segments.len(), "VIOLATED", caption)
+        });
+        segments.push(ending);
+    }
+    Deck {
+        slides,
+        source: Source::Script(run, segments),
+        is_authored: false,
+        solution: String::new(),
+    }
+}
+
+fn slide(index: usize, headline: &str, caption: String) -> Slide {
+    Slide {
+        name: format!("slide {}", index + 1),
+        headline: headline.to_owned(),
+        caption,
+        index,
+        ..Slide::default()
+    }
+}
+
+fn describe_violation(session: &Session) -> Option<String> {
+    let property = Assessment::of(session).violation()?.property;
+    let names = display_names::for_property(property);
+    Some(format!("The run has violated {}: {}.", names.guarantee, names.violation))
+}
+
+/// Returns a headline for a segment, and a caption in case the script has none. The segment's
+/// `subject` is its action: a parsed script line (`Sentence`), a fault or a switch change.
 fn describe(segment: &Segment) -> (&'static str, String) {
     let effect = &segment.effect;
     let sentence = match &segment.subject {
         Subject::Line(sentence) => sentence,
         Subject::Fault(_) => return ("FAULT", format!("A fault is injected: {effect}.")),
         Subject::Switch(name, on) => {
-            return (
-                "SWITCH",
-                format!("The switch {name} is turned {}.", if *on { "on" } else { "off" }),
-            );
+            let state = if *on { "on" } else { "off" };
+            return ("SWITCH", format!("The switch {name} is turned {state}."));
         }
     };
     match sentence {
@@ -47,10 +113,10 @@ fn describe(segment: &Segment) -> (&'static str, String) {
         Sentence::Request { client, node, .. } => {
             ("READ", format!("{client} sends a read to {node}."))
         }
-        Sentence::Fire { who, timer: Some(timer) } => {
-            ("TIMER", format!("The {timer} timer of {who} fires."))
+        Sentence::Fire { owner: node, timer: Some(timer) } => {
+            ("TIMER", format!("The {timer} timer of {node} fires."))
         }
-        Sentence::Fire { who, .. } => ("TIMEOUT", format!("{who} times out.")),
+        Sentence::Fire { owner: node, .. } => ("TIMEOUT", format!("{node} times out.")),
         Sentence::Crash(node) => ("CRASH", format!("{node} crashes.")),
         Sentence::CrashAfter { node, name, .. } => {
             ("CRASH", format!("{node} crashes just after it receives {name}."))
@@ -58,17 +124,35 @@ fn describe(segment: &Segment) -> (&'static str, String) {
         Sentence::Restart(node) => ("RESTART", format!("{node} restarts.")),
         Sentence::Heal(_) => ("HEALED", format!("This fault is healed: {effect}.")),
         Sentence::Wait(span) => ("WAIT", format!("The timers run for {span}.")),
-        Sentence::Deliver(it) => ("ARRIVES", format!("{} arrives.", message(it))),
-        Sentence::Intercept(Fate::Drop, it) => ("LOST", format!("{} is lost.", message(it))),
-        Sentence::Intercept(Fate::Hold, it) => ("DELAYED", format!("{} is delayed.", message(it))),
-        Sentence::Intercept(Fate::Duplicate, it) => {
-            ("COPIED", format!("{} is duplicated.", message(it)))
+        Sentence::Deliver(pattern) => {
+            ("ARRIVES", format!("{} arrives.", describe_messages(pattern)))
+        }
+        Sentence::Intercept(Interception::Drop, pattern) => {
+            ("LOST", format!("{} is lost.", describe_messages(pattern)))
+        }
+        Sentence::Intercept(Interception::Hold, pattern) => {
+            ("DELAYED", format!("{} is delayed.", describe_messages(pattern)))
+        }
+        Sentence::Intercept(Interception::Duplicate, pattern) => {
+            ("COPIED", format!("{} is duplicated.", describe_messages(pattern)))
         }
         Sentence::Start { .. } => ("START", "The nodes start with these logs.".to_owned()),
-        Sentence::Settle | Sentence::Stop | Sentence::Resume => {
+        Sentence::Settle | Sentence::StopClock | Sentence::StartClock => {
             ("RUNNING", "The timers run.".to_owned())
         }
     }
+}
+
+/// Names the messages that match a pattern: `The ack message from n1 to n2`.
+fn describe_messages(pattern: &Pattern) -> String {
+    let name = if pattern.name == "*" {
+        "Every message".to_owned()
+    } else {
+        format!("The {} message", pattern.name)
+    };
+    let from = pattern.from.map(|sender| format!(" from {sender}")).unwrap_or_default();
+    let to = pattern.to.map(|receiver| format!(" to {receiver}")).unwrap_or_default();
+    format!("{name}{from}{to}")
 }
 
 const fn is_fault(subject: &Subject) -> bool {
@@ -79,62 +163,4 @@ const fn is_fault(subject: &Subject) -> bool {
                 Sentence::Crash(_) | Sentence::CrashAfter { .. } | Sentence::Intercept(..)
             )
     )
-}
-
-pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
-    let (run, names) = (Box::new(ScriptRun::new(scenario, seed)), Names::of(scenario));
-    let (mut segments, end) = run.segments();
-    let slide = |index: usize, headline: &str, caption| Slide {
-        name: format!("slide {}", index + 1),
-        headline: headline.to_owned(),
-        caption,
-        index,
-        ..Slide::default()
-    };
-    let told = |(index, segment): (usize, &Segment)| {
-        let (headline, sentence) = describe(segment);
-        let caption = if segment.caption.is_empty() {
-            names.tell(&sentence)
-        } else {
-            segment.caption.clone()
-        };
-        Slide {
-            stage: is_fault(&segment.subject).then_some(FAULT),
-            ..slide(index, headline, caption)
-        }
-    };
-    let mut slides: Vec<_> = segments.iter().enumerate().map(told).collect();
-    if let Some(last) = segments.last().map(Segment::end) {
-        let violated = Assessment::with_scene(&end, &end.scene()).violation().map(|it| it.property);
-        if let Some(names) = violated.map(display_names::for_property) {
-            let caption = format!("The run has violated {}: {}.", names.guarantee, names.violation);
-            slides
-                .push(Slide { stage: Some(FAILURE), ..slide(segments.len(), "VIOLATED", caption) });
-            segments.push(last);
-        }
-    }
-    Deck {
-        slides,
-        source: Source::Script(run, segments),
-        is_authored: false,
-        solution: String::new(),
-    }
-}
-
-/// Makes a talk of a scenario's script. It has no steps if the script does nothing.
-pub(crate) fn of_script(scenario: Scenario, seed: u64) -> Talk {
-    let step = |it: Slide| TalkStep {
-        shows: it.headline,
-        takes: SLIDE_TIME,
-        ..caption_step(&it.name, Span::ZERO, &it.caption)
-    };
-    let beats = deck(&scenario, seed).slides.into_iter().map(step).collect();
-    let source =
-        scenario.script().next().filter(|it| it.text.is_empty()).map(|it| it.caption.to_owned());
-    let goal =
-        format!("A run of {}, one message at a time.", scenario.protocol.entry().display_name());
-    let talk =
-        Talk { beats, sources: Vec::from_iter(source), ..empty_talk(scenario.title.clone(), goal) };
-    let run = single_run(ScenarioRef::Inline(Box::new(scenario)), seed);
-    Talk { runs: vec![Run { with: Some(directive::wrap("")), ..run }], ..talk }
 }

@@ -1,6 +1,7 @@
-//! Finds the lines of a talk's scripts and slides that do nothing.
+//! Finds the *idle lines* of a talk: commands in its scripts and slides that have no effect, such
+//! as one that drops a message which is never sent.
 
-use super::{Deck, file};
+use super::{Deck, Slide, file};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::script::idle;
 use crate::lab::{Problem, Scenario};
@@ -8,58 +9,97 @@ use crate::lessons::LessonProgress;
 use crate::lessons::course::player::Player;
 use crate::sim::script::directive;
 use crate::talks::Talk;
+use crate::talks::format::Run;
 
+/// A command that had no effect, and where it is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct IdleLine {
-    /// The name of its slide, or its place in the script.
+    /// The name of the line's slide, or the line's number and text in the script.
     pub place: String,
-    /// Its path is that in the file from which the talk was made.
+    /// What is wrong. The path refers to the file from which the talk was made.
     pub problem: Problem,
 }
 
 impl IdleLine {
     /// Describes a problem that [`idle::find`] has returned.
-    pub fn in_script(scenario: &Scenario, (index, problem): (usize, Problem)) -> IdleLine {
-        let text = scenario.script().nth(index).map_or("", |it| it.text);
+    pub fn in_script(scenario: &Scenario, found: idle::IdleScriptLine) -> IdleLine {
+        let idle::IdleScriptLine { index, problem } = found;
+        let text = scenario.script().nth(index).map_or("", |line| line.text);
         IdleLine { place: format!("line {} of the script, `{text}`", index + 1), problem }
     }
 }
 
-impl Deck {
-    fn idle_moves(&self, last: usize) -> Vec<IdleLine> {
-        let Some(lesson) = self.course_lesson() else { return Vec::new() };
-        let mut player = Player::resume(lesson.clone().into(), LessonProgress::default());
-        let mut found = Vec::<IdleLine>::new();
-        for slide in self.slides.iter().take(last.saturating_add(1)) {
-            while player.position().0 <= slide.index && !player.is_over {
-                player.solved_turn(0);
-                player.next();
-            }
-            // Playing the answer to a poll forgets what went wrong in the slide's setup.
-            let before = player.turn().problem.clone();
-            let problem = before.or_else(|| player.solved_turn(slide.index).problem.clone());
-            let problem =
-                problem.map(|it| if self.is_authored { file::at_slide(it, lesson) } else { it });
-            found.extend(problem.map(|problem| IdleLine { place: slide.name.clone(), problem }));
+impl Talk {
+    /// Lists the idle lines in any script, and in the slides up to the index `last_slide`.
+    pub(crate) fn idle_lines(&self, last_slide: usize) -> Vec<IdleLine> {
+        // Slides from a talk file or a lesson have their own commands. In any other talk, only the
+        // scripts of its scenarios can have idle lines.
+        if let Some(deck) = self.lesson_deck() {
+            return deck.idle_lines(last_slide);
         }
-        found
+
+        let mut lines = Vec::new();
+        for (index, run) in self.runs.iter().enumerate() {
+            let Some(found) = idle::find(run.scenario(), run.seed) else {
+                continue;
+            };
+            let mut line = IdleLine::in_script(run.scenario(), found);
+            // The problem's path starts at the scenario. A script is a scenario by itself, but a talk
+            // file nests the scenario under `runs[index].scenario`.
+            if !is_generated_from_script(run) {
+                line.problem = line.problem.under(&[Field("runs"), Item(index), Field("scenario")]);
+            }
+            lines.push(line);
+        }
+        lines
     }
 }
 
-impl Talk {
-    /// Lists the lines that do nothing, in any script and in the slides up to the index `last`.
-    pub(crate) fn idle_lines(&self, last: usize) -> Vec<IdleLine> {
-        if let Some(deck) = self.lesson_deck() {
-            return deck.idle_moves(last);
-        }
-        let runs = self.runs.iter().enumerate().filter_map(|(index, run)| {
-            let mut line =
-                IdleLine::in_script(run.scenario(), idle::find(run.scenario(), run.seed)?);
-            if run.with.as_deref().and_then(directive::unwrap).is_none() {
-                line.problem = line.problem.under(&[Field("runs"), Item(index), Field("scenario")]);
+/// Returns whether a run was generated from a script, as opposed to written in a talk file.
+///
+/// The run's `with` field normally holds setting overrides. `from_script` marks the run that it
+/// generates by storing the reserved prefix `script:` there, which `directive::decode` recognises.
+fn is_generated_from_script(run: &Run) -> bool {
+    run.with.as_deref().and_then(directive::decode).is_some()
+}
+
+impl Deck {
+    /// Plays the slides up to the index `last_slide`, and lists the first idle line of each.
+    fn idle_lines(&self, last_slide: usize) -> Vec<IdleLine> {
+        let Some(lesson) = self.course_lesson() else { return Vec::new() };
+        let mut player = Player::resume(lesson.clone().into(), LessonProgress::default());
+
+        let mut lines = Vec::new();
+        for slide in self.slides.iter().take(last_slide.saturating_add(1)) {
+            let Some(mut problem) = play_slide(&mut player, slide) else { continue };
+            // The path refers to the lesson that plays the slides. If that lesson was generated
+            // from a talk file, translate the path to the file's slide.
+            if self.is_authored {
+                problem = file::at_slide(problem, lesson);
             }
-            Some(line)
-        });
-        runs.collect()
+            lines.push(IdleLine { place: slide.name.clone(), problem });
+        }
+        lines
     }
+}
+
+/// Advances the player to a slide and plays it. Returns the problem of a line that had no effect.
+fn play_slide(player: &mut Player, slide: &Slide) -> Option<Problem> {
+    while player.index() < slide.index && !player.is_over {
+        solve_current_turn(player);
+        player.next();
+    }
+    // Report a problem that has already occurred, such as one in the slide's setup. Otherwise play
+    // the slide with its right answer, and report any problem with that.
+    if let Some(problem) = &player.turn().problem {
+        return Some(problem.clone());
+    }
+    player.solved_turn(slide.index).problem.clone()
+}
+
+/// Plays the current turn to its end, with the right answer if it asks a question.
+fn solve_current_turn(player: &mut Player) {
+    // `solved_turn` solves the current turn, and then advances until it reaches the given index.
+    // The player is already at or past index 0, so it does not advance.
+    player.solved_turn(0);
 }

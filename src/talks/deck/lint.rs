@@ -1,125 +1,194 @@
-//! What a slide says that its run does not bear out, and polls that their slides spoil.
+//! Checks slides during a rehearsal: for captions and answers that the run contradicts, captions
+//! that are too long, and polls whose answer is visible.
+//!
+//! In a slide's markup, `[words](target)` is a *pointer*. It highlights a part of the picture, and
+//! may make a *claim* about it, such as its value. Claims are checked against the simulated run.
+//!
+//! `untrue` finds the first pointer or claim that the picture does not support, which is an error.
+//! `doubtful` lists markup that is probably a mistake, such as a claim that cannot fail, which is a
+//! warning.
 
 use std::fmt;
 
+use itertools::Itertools;
+
 use super::names::explained;
-use super::{Deck, IdleLine, Shown};
+use super::{Deck, IdleLine, RenderedSlide, Slide, SlideAnswer};
 use crate::lessons::course::markup::{self, Phrase};
-use crate::lessons::course::picture::{Actor, Picture, Scene};
+use crate::lessons::course::picture::{Picture, Scene};
 use crate::lessons::course::{doubtful, untrue};
 use crate::talks::{Phase, TalkPosition};
 
-/// A room reads less of a slide than a learner does of a beat.
+/// Maximum number of words in a caption. An audience reads less than a learner does in a lesson.
 const WORDS_MAX: usize = 25;
 
-fn words(text: &str) -> String {
-    let all = text.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty());
-    all.fold(" ".to_owned(), |all, word| all + &word.to_lowercase() + " ")
-}
-
-/// Returns whether the claims of an answer contradict its mark, with today's names and with former ones.
-fn is_mismarked((answer, is_right): &(String, bool), picture: &Picture) -> bool {
-    let claims: Vec<_> = Phrase::of(answer, picture).pointers.into_iter().flatten().collect();
-    let holds_today = claims.iter().all(|claim| claim.holds_today(picture));
-    let held_formerly = claims.iter().all(|claim| claim.held_formerly(picture));
-    !claims.is_empty() && holds_today != *is_right && held_formerly != *is_right
-}
-
-/// Something in a talk that does not go as written.
+/// A problem that the rehearsal of a talk has found.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Surprise {
-    /// A mistake in the talk, or something that its run does not bear out.
+pub(crate) enum RehearsalProblem {
+    /// A mistake in the talk, or a claim that its run contradicts.
     Error(String),
-    /// An error that has a place in the file.
+    /// A line that has no effect. Unlike other errors, it has a position in the file.
     Idle(IdleLine),
-    /// Something that claims nothing false, or that depends on how this release draws its screens.
+    /// A flaw that is not a false claim, or that depends on how this release draws its screens.
     Warning(String),
 }
 
-impl Surprise {
+impl RehearsalProblem {
     /// Adds the name of the step.
-    pub fn at(self, step: &str) -> Surprise {
+    pub fn at(self, step: &str) -> RehearsalProblem {
         match self {
-            Surprise::Error(text) => Surprise::Error(format!("{step}: {text}")),
-            Surprise::Warning(text) => Surprise::Warning(format!("{step}: {text}")),
-            Surprise::Idle(_) => self,
+            RehearsalProblem::Error(text) => RehearsalProblem::Error(format!("{step}: {text}")),
+            RehearsalProblem::Warning(text) => RehearsalProblem::Warning(format!("{step}: {text}")),
+            RehearsalProblem::Idle(_) => self,
         }
     }
 }
 
-impl fmt::Display for Surprise {
+impl fmt::Display for RehearsalProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Surprise::Error(text) | Surprise::Warning(text) => f.write_str(text),
-            Surprise::Idle(line) => write!(f, "{}: {}", line.place, line.problem.message),
+            RehearsalProblem::Error(text) | RehearsalProblem::Warning(text) => f.write_str(text),
+            RehearsalProblem::Idle(line) => write!(f, "{}: {}", line.place, line.problem.message),
         }
-    }
-}
-
-/// Returns whether a pointer's target is a part of the picture, or words that a screen may have.
-fn is_in(picture: &Picture, target: &str) -> bool {
-    let has = |scene: &Scene, id: &str| {
-        let is_part = |it: &Actor| it.id == id || it.lines.iter().any(|line| line.id == id);
-        id.starts_with('\'') || scene.value(id).is_some() || scene.actors.iter().any(is_part)
-    };
-    let mut found =
-        picture.scenes.iter().filter_map(|it| Some(has(it, it.own(target)?))).peekable();
-    found.peek().is_some() && found.all(|it| it)
-}
-
-impl Shown {
-    /// Explains why a pointer's target was not marked on the screen.
-    pub fn unmarked(&self, target: &str) -> Surprise {
-        let text = format!("it points at `{target}`, which is not on the screen");
-        if is_in(self.picture(), target) { Surprise::Warning(text) } else { Surprise::Error(text) }
     }
 }
 
 impl Deck {
-    /// Lists what is wrong at a stop. `screen` is the text that the audience sees above the poll.
-    pub fn lint(&self, stop: TalkPosition, shown: &Shown, screen: &str) -> Vec<Surprise> {
-        let (slide, picture) = (&self.slides[stop.beat], shown.picture());
-        let mut found = Vec::new();
+    /// Lists what is wrong at a `stop`: the pause at a slide's open question (`Phase::Begins`), or
+    /// at its end. `screen` is the text that the audience sees above the poll.
+    pub fn lint(
+        &self,
+        stop: TalkPosition,
+        shown: &RenderedSlide,
+        screen: &str,
+    ) -> Vec<RehearsalProblem> {
+        let slide = &self.slides[stop.beat];
         if stop.phase == Phase::Begins {
-            let wrong = shown.question.iter().find_map(|it| untrue(it, picture, &[]));
-            found.extend(wrong.map(|it| Surprise::Error(explained(it))));
-            let screen = words(screen);
-            let mut visible =
-                slide.answers.iter().filter(|it| screen.contains(&words(&markup::plain(&it.0))));
-            if let (Some((answer, true)), None) = (visible.next(), visible.next()) {
-                found.push(Surprise::Warning(format!(
-                    "the slide gives the answer away: it shows \"{}\"",
-                    markup::plain(answer)
-                )));
-            }
-            return found;
+            return check_question(slide, shown, screen);
         }
-        found
-            .extend(untrue(&shown.sentence, picture, &[]).map(|it| Surprise::Error(explained(it))));
-        // The lesson has every caption but that of a poll.
-        let doubts =
-            doubtful(&shown.sentence, picture).into_iter().filter(|_| !slide.answers.is_empty());
-        found.extend(doubts.map(|it| Surprise::Warning(explained(it))));
-        for (answer, is_right) in slide.answers.iter().filter(|it| is_mismarked(it, picture)) {
-            let (answer, mark, is) = (
-                markup::plain(answer),
-                if *is_right { "right" } else { "wrong" },
-                if *is_right { "false" } else { "true" },
-            );
-            found.push(Surprise::Error(format!(
-                "\"{answer}\" is marked {mark}, but the picture shows that it is {is}"
-            )));
+        let mut problems = check_result(slide, shown);
+        // Only slides that were written as a talk must keep to the limits on captions.
+        if self.is_authored {
+            problems.extend(check_caption_limits(&shown.caption));
         }
-        let (count, highlights) =
-            (shown.sentence.plain().split_whitespace().count(), shown.sentence.pointers.len());
-        if self.is_authored && count > WORDS_MAX {
-            found.push(Surprise::Error(format!(
-                "the caption has {count} words; expected at most {WORDS_MAX}"
-            )));
-        }
-        if self.is_authored && highlights > 1 {
-            found.push(Surprise::Error(format!("the caption has {highlights} highlights; expected one, which may have several targets")));
-        }
-        found
+        problems
     }
+}
+
+/// Checks a slide while its poll is open.
+fn check_question(slide: &Slide, shown: &RenderedSlide, screen: &str) -> Vec<RehearsalProblem> {
+    let mut problems = Vec::new();
+    if let Some(question) = &shown.question
+        && let Some(problem) = untrue(question, shown.picture(), &[])
+    {
+        problems.push(RehearsalProblem::Error(explained(problem)));
+    }
+
+    // The slide gives the answer away if it shows the words of the right answer, and of no other.
+    let screen_words = normalize_words(screen);
+    let visible_answers = slide
+        .answers
+        .iter()
+        .filter(|answer| screen_words.contains(&normalize_words(&markup::plain(&answer.text))));
+    if let Ok(answer) = visible_answers.exactly_one()
+        && answer.is_right
+    {
+        let text = markup::plain(&answer.text);
+        let message = format!("the slide gives the answer away: it shows \"{text}\"");
+        problems.push(RehearsalProblem::Warning(message));
+    }
+    problems
+}
+
+/// Returns the words in lower case, with a space on both sides of each, so that `contains` matches
+/// only whole words.
+fn normalize_words(text: &str) -> String {
+    let mut normalized = " ".to_owned();
+    for word in text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()) {
+        normalized.push_str(&word.to_lowercase());
+        normalized.push(' ');
+    }
+    normalized
+}
+
+/// Checks the caption and the answers against the picture at the end of a slide.
+fn check_result(slide: &Slide, shown: &RenderedSlide) -> Vec<RehearsalProblem> {
+    let picture = shown.picture();
+    let mut problems = Vec::new();
+    if let Some(problem) = untrue(&shown.caption, picture, &[]) {
+        problems.push(RehearsalProblem::Error(explained(problem)));
+    }
+    // Warn only about a poll's caption. The deck is played as a lesson, which includes every other
+    // caption and reports the warnings for those.
+    let is_poll = !slide.answers.is_empty();
+    if is_poll {
+        let warnings = doubtful(&shown.caption, picture).into_iter();
+        problems.extend(warnings.map(|problem| RehearsalProblem::Warning(explained(problem))));
+    }
+
+    for answer in slide.answers.iter().filter(|answer| is_mismarked(answer, picture)) {
+        let text = markup::plain(&answer.text);
+        let (mark, truth) = if answer.is_right { ("right", "false") } else { ("wrong", "true") };
+        problems.push(RehearsalProblem::Error(format!(
+            "\"{text}\" is marked {mark}, but the picture shows that it is {truth}"
+        )));
+    }
+    problems
+}
+
+/// Returns whether a right answer makes a false claim, or a wrong answer only true ones. This must
+/// be so both with the names that pictures use today and with those of earlier releases.
+fn is_mismarked(answer: &SlideAnswer, picture: &Picture) -> bool {
+    let claims: Vec<_> = Phrase::of(&answer.text, picture).pointers.into_iter().flatten().collect();
+    let holds_today = claims.iter().all(|claim| claim.holds_today(picture));
+    let held_formerly = claims.iter().all(|claim| claim.held_formerly(picture));
+    !claims.is_empty() && holds_today != answer.is_right && held_formerly != answer.is_right
+}
+
+/// Checks that a caption has at most `WORDS_MAX` words and one highlight.
+fn check_caption_limits(caption: &Phrase) -> Vec<RehearsalProblem> {
+    let mut problems = Vec::new();
+    let words = caption.plain().split_whitespace().count();
+    if words > WORDS_MAX {
+        let message = format!("the caption has {words} words; expected at most {WORDS_MAX}");
+        problems.push(RehearsalProblem::Error(message));
+    }
+    let highlights = caption.pointers.len();
+    if highlights > 1 {
+        problems.push(RehearsalProblem::Error(format!(
+            "the caption has {highlights} highlights; expected one, which may have several targets"
+        )));
+    }
+    problems
+}
+
+impl RenderedSlide {
+    /// Explains why a pointer's target was not marked on the screen.
+    pub fn unmarked(&self, target: &str) -> RehearsalProblem {
+        let text = format!("it points at `{target}`, which is not on the screen");
+        // A target that exists but was not drawn depends on the layout, so it is only a warning.
+        if has_target(self.picture(), target) {
+            RehearsalProblem::Warning(text)
+        } else {
+            RehearsalProblem::Error(text)
+        }
+    }
+}
+
+/// Returns whether a target exists. A picture has one scene for each run, and a target applies to
+/// all of them unless it names a run.
+fn has_target(picture: &Picture, target: &str) -> bool {
+    let mut scenes =
+        picture.scenes.iter().filter_map(|scene| Some((scene, scene.local_id(target)?))).peekable();
+    scenes.peek().is_some() && scenes.all(|(scene, id)| has_item(scene, id))
+}
+
+fn has_item(scene: &Scene, id: &str) -> bool {
+    // A target in quotes refers to words on the screen, which any scene may have.
+    id.starts_with('\'')
+        || scene.value(id).is_some()
+        || scene
+            .actors
+            .iter()
+            .any(|actor| actor.id == id || actor.lines.iter().any(|line| line.id == id))
 }

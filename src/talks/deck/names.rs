@@ -1,51 +1,69 @@
-//! The names and claims in a deck's casts and answers that refer to nothing.
+//! Finds names in a deck that refer to nothing, such as a misspelt node or message in a slide's
+//! picture or in an answer.
+//!
+//! A deck is a talk of slides, and is played as a lesson in which each slide is one *beat*.
+//! Problems are found in that lesson, and then reported under the name of the slide.
 
 use std::sync::Arc;
 
-use super::Deck;
+use super::{Deck, Slide};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::course::format::Place;
 use crate::lessons::course::markup::Phrase;
-use crate::lessons::course::unfounded;
 use crate::lessons::course::usage::Usage;
+use crate::lessons::course::{CourseLesson, unfounded};
 use crate::talks::TalkPosition;
 
-/// Puts a problem into one sentence, with the valid names.
+/// Formats a problem as one sentence: what is wrong, and what was expected.
 pub(super) fn explained(problem: Problem) -> String {
     let Problem { message, expected, .. } = problem;
     format!("{message}; expected {expected}")
 }
 
 impl Deck {
-    /// Explains what `find` finds in the lesson's usage, each after the name of its slide.
+    /// Describes the problems that `find` reports, each after the name of its slide. A `Usage`
+    /// knows which names of the deck's lesson its runs ever show.
     pub fn usage_problems(&self, find: fn(&Usage) -> Vec<Problem>) -> Vec<String> {
         let Some(lesson) = self.course_lesson() else { return Vec::new() };
-        let slide = |problem: &Problem| {
-            let [Field("steps"), Item(step), ..] = problem.path[..] else { return None };
-            let beat =
-                if let [_, _, Field("beats"), Item(it), ..] = problem.path[..] { it } else { 0 };
-            let first = lesson.beats().position(|(place, _)| place == Place { step, beat })?;
-            Some(format!("{}: ", self.slides.iter().find(|it| it.index >= first)?.name))
-        };
-        let problems = find(&Usage::of(Arc::new(lesson.clone()))).into_iter();
-        problems.map(|it| slide(&it).unwrap_or_default() + &explained(it)).collect()
+        let problems = find(&Usage::of(Arc::new(lesson.clone())));
+        problems
+            .into_iter()
+            .map(|problem| match self.slide_of(&problem, lesson) {
+                Some(slide) => format!("{}: {}", slide.name, explained(problem)),
+                None => explained(problem),
+            })
+            .collect()
     }
 
-    /// Lists the answers that refer to nothing, each after the name of its slide. If that makes the
-    /// right answer false, `lint` says so.
+    /// Returns the first slide at or after the place in the lesson that a problem's path names.
+    fn slide_of(&self, problem: &Problem, lesson: &CourseLesson) -> Option<&Slide> {
+        let wanted = match problem.path[..] {
+            [Field("steps"), Item(step), Field("beats"), Item(beat), ..] => Place { step, beat },
+            [Field("steps"), Item(step), ..] => Place { step, beat: 0 },
+            _ => return None,
+        };
+        let beat_index = lesson.beats().position(|(place, _)| place == wanted)?;
+        self.slides.iter().find(|slide| slide.index >= beat_index)
+    }
+
+    /// Lists the poll answers whose markup names something that is not in the picture, each after
+    /// the name of its slide. Whether an answer's claims are true is checked by `lint`.
     pub fn unfounded_answers(&mut self) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut messages = Vec::new();
         for index in 0..self.slides.len() {
             if self.slides[index].answers.is_empty() {
                 continue;
             }
             let shown = self.show(TalkPosition::stands(index));
-            let (slide, picture) = (&self.slides[index], shown.picture());
-            let answers = slide.answers.iter().map(|it| Phrase::of(&it.0, picture));
-            let problems = answers.filter_map(|it| unfounded(&it, picture));
-            found.extend(problems.map(|it| format!("{}: {}", slide.name, explained(it))));
+            let picture = shown.picture();
+            let slide = &self.slides[index];
+            for answer in &slide.answers {
+                if let Some(problem) = unfounded(&Phrase::of(&answer.text, picture), picture) {
+                    messages.push(format!("{}: {}", slide.name, explained(problem)));
+                }
+            }
         }
-        found
+        messages
     }
 }

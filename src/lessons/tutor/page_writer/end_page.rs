@@ -1,9 +1,13 @@
 //! The last page of a lesson: the score, what to revisit, and the terms that it taught.
+//!
+//! The page is a list of labelled sections, in this order: the result ("Passed", "Not passed" or
+//! "Done"), "Missed", "To revisit", "Remember", "Terms", "Real outage" and "Sources". Those between
+//! the first and the last are left out if they are empty.
 
 use super::PageWriter;
 use crate::incidents;
 use crate::lab::Session;
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::{End, LessonStep};
 use crate::lessons::page_content::Block;
 use crate::lessons::tutor::{Score, Tutor};
 
@@ -15,22 +19,24 @@ pub(crate) struct Section {
 }
 
 impl Section {
-    pub fn of(label: &'static str, text: String) -> Section {
+    pub fn with_text(label: &'static str, text: String) -> Section {
         Section { label, blocks: vec![Block::Text(text)] }
     }
 }
 
 /// Returns the sections as one column of text, with each label before its first paragraph.
 pub(crate) fn blocks(sections: &[Section]) -> Vec<Block> {
-    let labelled = |Section { label, blocks }: &Section| {
-        let mut blocks = blocks.clone();
+    let mut column = Vec::new();
+    for section in sections {
+        let mut blocks = section.blocks.clone();
         if let Some(Block::Text(text)) = blocks.first_mut() {
+            // Markdown that starts with a list marker or emphasis gets a paragraph of its own.
             let gap = if text.starts_with(['-', '*']) { "\n\n" } else { " " };
-            *text = format!("**{label}:**{gap}{text}");
+            *text = format!("**{}:**{gap}{text}", section.label);
         }
-        blocks
-    };
-    sections.iter().flat_map(labelled).collect()
+        column.extend(blocks);
+    }
+    column
 }
 
 impl Tutor {
@@ -41,7 +47,7 @@ impl Tutor {
 
     /// Returns the name of the next lesson, if this lesson specifies one.
     pub fn next_lesson(&self) -> Option<&str> {
-        match self.lesson.beats.last()? {
+        match self.lesson.steps().last()? {
             LessonStep::End(end) => end.next.as_deref(),
             _ => None,
         }
@@ -52,36 +58,67 @@ impl PageWriter<'_> {
     pub(super) fn ending(&mut self) -> Vec<Section> {
         let tutor = self.tutor;
         let mut sections = vec![self.result()];
-        let missed = || tutor.checks().filter(|(_, answer)| !answer.right);
-        let blocks = if let Some(feedback) = &tutor.withheld_feedback {
-            missed().filter_map(|(step, _)| feedback.get(step.name())).flatten().cloned().collect()
-        } else {
-            let asked = missed().filter(|_| !tutor.passes()).filter_map(|(step, _)| step.asked());
-            let text = |line| Block::Text(format!("✗ {}", self.fill_placeholders(line, None)));
-            asked.map(|it| it.question).map(text).collect()
-        };
-        sections.push(Section { label: "Missed", blocks });
-        let revisit = lessons_to_revisit(tutor).filter(|_| tutor.lesson.exam);
-        sections.extend(revisit.map(|it| Section::of("To revisit", it)));
-        if let LessonStep::End(end) = tutor.current_step() {
-            let takeaway = end.takeaway.as_ref().map(|it| self.fill_placeholders(it, None));
-            sections.extend(takeaway.map(|it| Section::of("Remember", it)));
-            let terms = Some(end.terms.join(", ")).filter(|it| !it.is_empty());
-            sections.extend(terms.map(|it| Section::of("Terms", it)));
-            let incident = end.incident.as_deref().and_then(incidents::find);
-            sections.extend(incident.map(|it| Section::of("Real outage", it.title.clone())));
+
+        let missed = self.missed_questions();
+        if !missed.is_empty() {
+            sections.push(Section { label: "Missed", blocks: missed });
         }
-        sections.retain(|it| !it.blocks.is_empty());
-        let blocks = tutor.lesson.sources.iter().cloned().map(Block::Source).collect();
-        sections.push(Section { label: "Sources", blocks });
+        if tutor.lesson.exam
+            && let Some(lessons) = lessons_to_revisit(tutor)
+        {
+            sections.push(Section::with_text("To revisit", lessons));
+        }
+        if let LessonStep::End(end) = tutor.current_step() {
+            sections.extend(self.recap(end));
+        }
+
+        let sources = tutor.lesson.sources.iter().cloned().map(Block::Source).collect();
+        sections.push(Section { label: "Sources", blocks: sources });
+        sections
+    }
+
+    /// Lists the scored questions that the learner got wrong. An exam gives the feedback that it
+    /// has withheld. Any other lesson only repeats the questions, and only if it is not passed.
+    fn missed_questions(&mut self) -> Vec<Block> {
+        let tutor = self.tutor;
+        if let Some(feedback) = &tutor.withheld_feedback {
+            let by_question = missed_steps(tutor).filter_map(|step| feedback.get(step.name()));
+            return by_question.flatten().cloned().collect();
+        }
+        if tutor.passes() {
+            return Vec::new();
+        }
+        let mut blocks = Vec::new();
+        for question in missed_steps(tutor).filter_map(LessonStep::asked) {
+            let text = self.fill_placeholders(question.question, None);
+            blocks.push(Block::Text(format!("✗ {text}")));
+        }
+        blocks
+    }
+
+    /// Returns the sections for the lesson's main point, its terms and a real outage that shows it.
+    fn recap(&mut self, end: &End) -> Vec<Section> {
+        let mut sections = Vec::new();
+        if let Some(takeaway) = &end.takeaway {
+            sections.push(Section::with_text("Remember", self.fill_placeholders(takeaway, None)));
+        }
+        let terms = end.terms.join(", ");
+        if !terms.is_empty() {
+            sections.push(Section::with_text("Terms", terms));
+        }
+        if let Some(incident) = end.incident.as_deref().and_then(incidents::find) {
+            sections.push(Section::with_text("Real outage", incident.title.clone()));
+        }
         sections
     }
 
     /// Says whether the learner passed, with the score and the skill that the lesson teaches.
     fn result(&mut self) -> Section {
-        let (tutor, is_scored) = (self.tutor, self.tutor.score().asked > 0);
+        let tutor = self.tutor;
+        let is_scored = tutor.score().asked > 0;
         let skill = match tutor.current_step() {
             LessonStep::End(end) => {
+                // `can` is a phrase such as "say what a silent server may be doing".
                 let can = end.can.trim_end_matches('.');
                 if tutor.passes() {
                     format!("You can now {can}.")
@@ -91,6 +128,7 @@ impl PageWriter<'_> {
                     format!("The aim is to {can}.")
                 }
             }
+            // A lesson without an `End` step has only its goal to quote.
             _ if tutor.passes() => tutor.lesson.goal.clone(),
             _ => String::new(),
         };
@@ -101,17 +139,18 @@ impl PageWriter<'_> {
         };
         let score = if is_scored { score_line(tutor) } else { String::new() };
         let text = format!("{score} {}", self.fill_placeholders(&skill, None));
-        Section::of(label, text.trim().to_owned())
+        Section::with_text(label, text.trim().to_owned())
     }
 }
 
-/// Formats the score of the first answers, with the pass mark.
+/// Formats the score of the first answers, with the pass mark if it was missed: `1 of 3 correct at
+/// the first try, 1 skipped. You need 2.`
 fn score_line(tutor: &Tutor) -> String {
     let score = tutor.score();
-    let skipped = tutor.checks().filter(|(_, answer)| answer.choice.is_none()).count();
+    let skipped = tutor.scored_answers().filter(|(_, answer)| answer.choice.is_none()).count();
     let skipped = if skipped > 0 { format!(", {skipped} skipped") } else { String::new() };
-    let has_others = tutor.first_answers.len() > score.asked && !tutor.lesson.exam;
-    let rule = if has_others { " Predictions and trials are not scored." } else { "" };
+    let has_unscored_answers = tutor.first_answers.len() > score.asked && !tutor.lesson.exam;
+    let rule = if has_unscored_answers { " Predictions and trials are not scored." } else { "" };
     let Score { right, asked } = score;
     let needed = if right < score.needed() {
         format!(" You need {}.", score.needed())
@@ -123,9 +162,14 @@ fn score_line(tutor: &Tutor) -> String {
 
 /// Lists the lessons that the exam's wrongly answered questions are about.
 fn lessons_to_revisit(tutor: &Tutor) -> Option<String> {
-    let missed = tutor.checks().filter(|(_, answer)| !answer.right);
-    let names =
-        crate::lessons::in_course_order(missed.filter_map(|(step, _)| step.recommended_lesson()));
+    let names = crate::lessons::in_course_order(
+        missed_steps(tutor).filter_map(LessonStep::recommended_lesson),
+    );
     let labels: Vec<String> = names.into_iter().map(crate::lessons::label).collect();
     (!labels.is_empty()).then(|| format!("{}.", labels.join("; ")))
+}
+
+/// Iterates over the scored steps whose first answer was wrong or skipped.
+fn missed_steps(tutor: &Tutor) -> impl Iterator<Item = &LessonStep> {
+    tutor.scored_answers().filter(|(_, answer)| !answer.right).map(|(step, _)| step)
 }
