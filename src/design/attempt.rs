@@ -1,5 +1,11 @@
-//! One attempt at a brief: the attacks, and then either the run that defeats the design or the
-//! credit for each choice.
+//! One attempt at a design challenge.
+//!
+//! First every attack of the brief is run against the learner's design. If one defeats it, a
+//! `Postmortem` explains why. If the design survives, `Credits` finds out what each choice
+//! achieved. All of this happens in short steps, so that the screen can be drawn in between.
+//!
+//! A *brief* describes the challenge, an *attack* is a set of faults, and an attack *defeats* the
+//! design if a run breaks one of the brief's requirements.
 
 use super::credits::Credits;
 use super::evaluation::Evaluation;
@@ -30,33 +36,32 @@ impl Attempt {
         self.postmortem().is_some() || self.credits().is_some()
     }
 
+    /// Returns whether all work is done, including the credits of a design that survived.
     pub fn is_complete(&self) -> bool {
         self.is_decided() && self.credits().is_none_or(Credits::is_complete)
     }
 
+    /// Does one short step of the current stage. Call it until `is_complete`.
     pub fn step(&mut self) {
-        let defeat = self.evaluation.worst_defeat();
         match &mut self.stage {
-            Stage::Attacking if self.evaluation.current_attack().is_some() => {
-                self.evaluation.step();
+            Stage::Attacking if self.evaluation.is_complete() => {
+                self.stage = self.stage_after_attacks();
             }
-            Stage::Attacking => {
-                let Evaluation { brief, design, .. } = &self.evaluation;
-                self.stage = match defeat {
-                    Some((index, defeat)) => Stage::Defeated(Box::new(Postmortem::new(
-                        brief,
-                        design.clone(),
-                        index,
-                        defeat.clone(),
-                    ))),
-                    None => Stage::Survived(Credits::new(brief, design)),
-                };
-            }
+            Stage::Attacking => self.evaluation.step(),
             Stage::Defeated(postmortem) => postmortem.step(),
             Stage::Survived(credits) => credits.step(),
         }
     }
 
+    fn stage_after_attacks(&self) -> Stage {
+        let Evaluation { brief, design, .. } = &self.evaluation;
+        let Some((attack, defeat)) = self.evaluation.worst_defeat() else {
+            return Stage::Survived(Credits::new(brief, design));
+        };
+        Stage::Defeated(Box::new(Postmortem::new(brief, design.clone(), attack, defeat.clone())))
+    }
+
+    /// Does all remaining steps at once.
     #[must_use]
     pub fn finished(mut self) -> Attempt {
         while !self.is_complete() {
@@ -67,14 +72,16 @@ impl Attempt {
 
     /// Returns the run of the worst defeat, at the moment of the defeat.
     pub fn defeating_run(&self) -> Option<&Session> {
-        self.postmortem().map(|it| &it.session)
+        self.postmortem().map(|postmortem| &postmortem.session)
     }
 
+    /// Returns the explanation of a defeat, once it is complete.
     pub fn postmortem(&self) -> Option<&Postmortem> {
         let Stage::Defeated(postmortem) = &self.stage else { return None };
         postmortem.is_complete().then_some(postmortem)
     }
 
+    /// Returns the credits if the design survived. They may still be in progress.
     pub const fn credits(&self) -> Option<&Credits> {
         let Stage::Survived(credits) = &self.stage else { return None };
         Some(credits)

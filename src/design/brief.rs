@@ -1,4 +1,11 @@
-//! The private format of a brief, and the designs and scenarios that it describes.
+//! The file format of a *brief*, which describes one design challenge.
+//!
+//! A brief has requirements, a budget, and options such as the number of replicas. A `Design`
+//! chooses one value for each option, and an `Attack` is a set of faults to test it with. Both set
+//! variables in the brief's template, such as `$replicas`, and the result is an ordinary scenario.
+//!
+//! A design *passes* if it is within the budget and no attack *defeats* it, that is, breaks a
+//! requirement.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -40,22 +47,24 @@ pub(crate) struct Brief {
     pub description: String,
     /// Each requirement, and the checks that test it: [`SAFETY`], a property or the name of an SLO.
     pub requirements: Vec<(String, Vec<String>)>,
-    /// The id of each class that the description implies, and the part of the description that does.
+    /// The id of each failure class that the description implies, and the words that imply it.
     pub classes: Vec<(String, String)>,
     /// Classes that are a fair reading of the description too, but that no attack uses.
     #[serde(default)]
     pub arguable: Vec<String>,
     pub budget: u32,
-    /// The cost of the cheapest design that passes. A long sweep checks it.
+    /// The cost of the cheapest design that passes, like par in golf. A slow test checks it.
     pub par: u32,
-    /// A design that survives every attack. A defeat is explained by comparison with it.
+    /// A design that survives every attack, as settings such as `timeout=600ms pre-vote=on`. A
+    /// defeat is explained by comparison with it.
     pub(super) solution: String,
     pub options: Vec<Setting>,
     /// The fields of a scenario, with placeholders.
     template: String,
+    /// The template variables that apply unless a chosen value or the attack sets them.
     #[serde(default)]
     defaults: Variables,
-    /// From simple to subtle.
+    /// The attacks, ordered from simple to subtle.
     pub attacks: Vec<Attack>,
     pub hints: Vec<String>,
     /// The design that most people try first. It must fail.
@@ -67,35 +76,40 @@ pub(crate) struct Brief {
     pub(super) known_unsafe: Vec<Choices>,
 }
 
-/// One line of the form. Its name is also a placeholder for the name of the chosen value.
+/// One option of a design. In the template, `$` and its name give the name of the chosen value.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Setting {
     pub name: String,
     /// One sentence on what the option does.
     pub about: String,
-    /// What it is for, to follow "It is there to".
+    /// What the option is for, as a phrase that completes "It is there to".
     pub purpose: String,
-    /// The first value is the option's absence, and where the form starts.
+    /// The values to choose from. The first is the default, and means going without the option.
     pub values: Vec<Value>,
 }
 
+/// One of the values that an option can have.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Value {
     pub name: String,
     #[serde(default)]
     cost: u32,
-    /// Another option, and a further cost for each of its values.
+    /// A further cost that depends on another option. `("nodes", [2, 2, 3])` adds 3 if the option
+    /// `nodes` has its third value, and 2 otherwise.
     #[serde(default)]
     cost_by: Option<(String, Vec<u32>)>,
-    /// How this value loses: what a defeat's run must show, and a sentence that gives the mechanism.
+    /// The ways in which this value can cause a defeat: the symptom that the run must show, and a
+    /// sentence that explains the mechanism.
     #[serde(default)]
     pub loses: Vec<(Symptom, String)>,
+    /// The template variables that this value sets.
     #[serde(default)]
     set: Variables,
 }
 
+/// A set of faults that a design must survive.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Attack {
@@ -103,9 +117,11 @@ pub(crate) struct Attack {
     #[serde(default)]
     class: Option<String>,
     pub title: String,
-    /// Whether the system promises less than linearizability, so that only `expect` and `slo` count.
+    /// Whether the system guarantees less than linearizability, so that only `expect` and `slo`
+    /// count.
     #[serde(default)]
     pub allows_stale_reads: bool,
+    /// The template variables that this attack sets.
     set: Variables,
 }
 
@@ -120,6 +136,7 @@ impl Attack {
 pub(crate) struct Design(pub Vec<usize>);
 
 impl Design {
+    /// Returns a copy in which one option has another value.
     pub fn with(&self, option: usize, value: usize) -> Design {
         let mut changed = self.clone();
         changed.0[option] = value;
@@ -127,19 +144,20 @@ impl Design {
     }
 }
 
+/// Returns the built-in briefs, which are parsed on first use.
 pub(crate) fn all() -> &'static [Brief] {
     static BRIEFS: OnceLock<Vec<Brief>> = OnceLock::new();
     let read = |text: &str| read_ron("brief", text).unwrap_or_else(|report| panic!("{report}"));
     BRIEFS.get_or_init(|| FILES.into_iter().map(read).collect())
 }
 
+/// Finds a brief by its name or its number.
 pub(crate) fn find(name: &str) -> Result<&'static Brief, String> {
-    all().iter().find(|brief| brief.name == name || brief.number().to_string() == name).ok_or_else(
-        || {
-            let names: Vec<&str> = all().iter().map(|brief| brief.name.as_str()).collect();
-            name_lookup::unknown("brief", name, &one_of(&names), &names)
-        },
-    )
+    let found = all().iter().find(|brief| brief.name == name || brief.number().to_string() == name);
+    found.ok_or_else(|| {
+        let names: Vec<&str> = all().iter().map(|brief| brief.name.as_str()).collect();
+        name_lookup::unknown("brief", name, &one_of(&names), &names)
+    })
 }
 
 impl Brief {
@@ -148,17 +166,19 @@ impl Brief {
         all().iter().position(|brief| brief.name == self.name).unwrap_or(0)
     }
 
+    /// Lists the failure classes that the description implies, each with the words that imply it.
     pub fn implied_classes(&self) -> impl Iterator<Item = (Class, &str)> {
         self.classes.iter().filter_map(|(id, why)| Some((Class::from_id(id)?, why.as_str())))
     }
 
     /// Returns the requirement that a check tests.
     pub fn requirement(&self, check: &str) -> Option<&str> {
-        let found =
-            self.requirements.iter().find(|(_, checks)| checks.iter().any(|it| it == check));
-        found.map(|(text, _)| text.as_str())
+        let (text, _) =
+            self.requirements.iter().find(|(_, checks)| checks.iter().any(|name| name == check))?;
+        Some(text)
     }
 
+    /// Returns the design in which every option has its first value.
     pub fn first_design(&self) -> Design {
         Design(vec![0; self.options.len()])
     }
@@ -170,10 +190,14 @@ impl Brief {
     /// Returns what one option costs in a design.
     pub fn option_cost(&self, design: &Design, option: usize) -> u32 {
         let value = self.value(design, option);
-        let further = value.cost_by.as_ref().and_then(|(name, costs)| {
-            costs.get(design.0[self.options.iter().position(|it| it.name == *name)?])
-        });
-        value.cost + further.unwrap_or(&0)
+        value.cost + self.dependent_cost(design, value).unwrap_or(0)
+    }
+
+    /// Returns the part of a value's cost that depends on another option.
+    fn dependent_cost(&self, design: &Design, value: &Value) -> Option<u32> {
+        let (other_name, costs) = value.cost_by.as_ref()?;
+        let other_option = self.options.iter().position(|option| option.name == *other_name)?;
+        costs.get(design.0[other_option]).copied()
     }
 
     pub fn cost(&self, design: &Design) -> u32 {
@@ -183,36 +207,47 @@ impl Brief {
     /// Returns the first design, changed by settings such as `nodes=5`.
     pub fn design<'a>(&self, settings: impl Iterator<Item = &'a str>) -> Result<Design, String> {
         let mut design = self.first_design();
-        let options: Vec<&str> = self.options.iter().map(|it| it.name.as_str()).collect();
-        for setting in
-            settings.flat_map(|it| it.split([',', ';'])).filter(|it| !it.trim().is_empty())
-        {
+        for setting in settings.flat_map(|list| list.split([',', ';'])) {
+            if setting.trim().is_empty() {
+                continue;
+            }
             let (name, value) = setting.split_once('=').unwrap_or((setting, ""));
-            let (name, value) = (name.trim(), value.trim());
-            let Some(option) = options.iter().position(|it| it.eq_ignore_ascii_case(name)) else {
-                let (brief, expected) = (&self.name, quoted(&options));
-                return Err(format!("`{brief}` has no option `{name}`; expected {expected}"));
-            };
-            let values: Vec<&str> =
-                self.options[option].values.iter().map(|it| &*it.name).collect();
-            let found = values.iter().position(|it| it.eq_ignore_ascii_case(value));
-            design.0[option] = found.ok_or_else(|| {
-                format!("`{name}` has no value `{value}`; expected {}", quoted(&values))
-            })?;
+            self.choose(&mut design, name.trim(), value.trim())?;
         }
         Ok(design)
     }
 
-    /// Lists a design's settings in the form that [`Brief::design`] reads.
-    pub fn settings(&self, design: &Design) -> Vec<String> {
-        let setting = |(index, it): (usize, &Setting)| {
-            format!("{}={}", it.name, self.value(design, index).name)
+    /// Sets the option called `name` to the value called `value`, ignoring case.
+    fn choose(&self, design: &mut Design, name: &str, value: &str) -> Result<(), String> {
+        let options: Vec<&str> = self.options.iter().map(|option| option.name.as_str()).collect();
+        let Some(option) = options.iter().position(|known| known.eq_ignore_ascii_case(name)) else {
+            let expected = one_of_all(&options);
+            return Err(format!("`{}` has no option `{name}`; expected {expected}", self.name));
         };
-        self.options.iter().enumerate().map(setting).collect()
+
+        let values: Vec<&str> =
+            self.options[option].values.iter().map(|known| known.name.as_str()).collect();
+        let Some(index) = values.iter().position(|known| known.eq_ignore_ascii_case(value)) else {
+            return Err(format!(
+                "`{name}` has no value `{value}`; expected {}",
+                one_of_all(&values)
+            ));
+        };
+        design.0[option] = index;
+        Ok(())
     }
 
-    /// Returns the scenario in which `attack` meets `design`.
+    /// Lists a design's settings in the form that [`Brief::design`] reads.
+    pub fn settings(&self, design: &Design) -> Vec<String> {
+        let options = self.options.iter().enumerate();
+        options
+            .map(|(index, option)| format!("{}={}", option.name, self.value(design, index).name))
+            .collect()
+    }
+
+    /// Returns the scenario that tests `design` with `attack`.
     pub fn scenario(&self, design: &Design, attack: &Attack) -> Scenario {
+        // Later variables override earlier ones: the defaults, then the design, then the attack.
         let mut variables = self.defaults.clone();
         for (index, option) in self.options.iter().enumerate() {
             let value = self.value(design, index);
@@ -227,19 +262,22 @@ impl Brief {
     }
 }
 
-/// Lists all of `names`, however many there are.
-fn quoted(names: &[&str]) -> String {
+/// Like `one_of`, but lists all of `names`, however many there are.
+fn one_of_all(names: &[&str]) -> String {
     format!("one of `{}`", names.join("`, `"))
 }
 
-/// Replaces each placeholder. One without a value becomes empty.
+/// Replaces each `$name` with its value, recursively. A placeholder without a value becomes empty.
 fn fill(template: &str, variables: &Variables) -> String {
     let mut parts = template.split('$');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let end = part.find(|c: char| !c.is_ascii_lowercase() && c != '_').unwrap_or(part.len());
-        text += &variables.get(&part[..end]).map_or_else(String::new, |it| fill(it, variables));
-        text += &part[end..];
+        let (name, after) = part.split_at(end);
+        if let Some(value) = variables.get(name) {
+            text += &fill(value, variables);
+        }
+        text += after;
     }
     text
 }

@@ -1,10 +1,21 @@
-//! Finds out what each choice of a surviving design achieved, by testing the design without it.
+//! Finds out what each choice of a design achieved, once the design has survived every attack.
+//!
+//! For each option that the learner changed, the design is tested again: first with the option's
+//! first value, which means going without it, and then with each cheaper value until one survives.
+//!
+//! An *attack* is a set of faults, and *defeats* a design if a run breaks a requirement. The result
+//! for one option is its *credit*. Options, values and attacks are all indices into the lists of
+//! the `Brief`, which describes the challenge.
 
 use std::collections::VecDeque;
 
-use super::evaluation::Evaluation;
+use itertools::Itertools;
+
+use super::evaluation::{Evaluation, Progress};
 use super::{Brief, Design};
-use crate::sim::collections::Sort;
+
+/// The index of the value that means going without an option.
+pub(crate) const FIRST_VALUE: usize = 0;
 
 /// What one of the learner's choices achieved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,35 +25,56 @@ pub(crate) struct Credit {
     pub stops: Vec<usize>,
     /// The cheapest other value with which the design survives too, if it costs less.
     pub cheaper: Option<usize>,
-    /// The dearest of the cheaper values that fail, other than the first, and its first defeat.
-    pub nearest: Option<(usize, usize)>,
+    /// The most expensive of the cheaper values that fail, other than the first value.
+    pub nearest: Option<FailingValue>,
 }
 
+/// A value of an option, and the attack that defeats the design with it. Both are indices.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FailingValue {
+    pub value: usize,
+    pub attack: usize,
+}
+
+/// A test of the design with another value for one option.
+#[derive(Clone, Debug)]
+struct Test {
+    /// The index in `Credits::found` of the option's credit.
+    credit_index: usize,
+    evaluation: Evaluation,
+}
+
+/// The search for the credits of a design, which proceeds in short steps.
 #[derive(Clone, Debug)]
 pub(crate) struct Credits {
     design: Design,
     /// One for each option that does not have its first value.
     pub found: Vec<Credit>,
-    /// The tests that are left, each with the index of its credit.
-    pending: VecDeque<(usize, Evaluation)>,
-    total: usize,
+    pending: VecDeque<Test>,
+    total_tests: usize,
 }
 
 impl Credits {
     pub fn new(brief: &'static Brief, design: &Design) -> Credits {
-        let (mut credits, mut pending) = (Vec::new(), VecDeque::new());
-        for option in (0..design.0.len()).filter(|option| design.0[*option] != 0) {
-            let others = (1..brief.options[option].values.len()).map(|it| design.with(option, it));
-            let mut cheaper: Vec<Design> =
-                others.filter(|it| brief.cost(it) < brief.cost(design)).collect();
-            cheaper.order_by_key(|other| brief.cost(other));
-            pending.push_back((credits.len(), Evaluation::new(brief, design.with(option, 0))));
-            pending.extend(
-                cheaper.into_iter().map(|it| (credits.len(), Evaluation::quick(brief, it))),
-            );
+        let mut credits = Vec::new();
+        let mut pending = VecDeque::new();
+        let changed_options =
+            (0..brief.options.len()).filter(|&option| design.0[option] != FIRST_VALUE);
+        for (credit_index, option) in changed_options.enumerate() {
             credits.push(Credit { option, stops: Vec::new(), cheaper: None, nearest: None });
+
+            // Run every attack without the option, to list all that it stops. For the cheaper
+            // values, the first defeat is enough.
+            let evaluation = Evaluation::new(brief, design.with(option, FIRST_VALUE));
+            pending.push_back(Test { credit_index, evaluation });
+            for cheaper in cheaper_designs(brief, design, option) {
+                pending.push_back(Test {
+                    credit_index,
+                    evaluation: Evaluation::quick(brief, cheaper),
+                });
+            }
         }
-        Credits { design: design.clone(), found: credits, total: pending.len(), pending }
+        Credits { design: design.clone(), found: credits, total_tests: pending.len(), pending }
     }
 
     pub fn is_complete(&self) -> bool {
@@ -50,25 +82,51 @@ impl Credits {
     }
 
     /// Returns the number of tests done, and of all tests.
-    pub fn progress(&self) -> (usize, usize) {
-        (self.total - self.pending.len(), self.total)
+    pub fn progress(&self) -> Progress {
+        Progress { done: self.total_tests - self.pending.len(), total: self.total_tests }
     }
 
+    /// Advances the first pending test, and records its result if it is complete.
     pub fn step(&mut self) {
-        self.pending.front_mut().into_iter().for_each(|(_, test)| test.step());
-        let done = self.pending.pop_front_if(|(_, test)| test.current_attack().is_none());
-        let Some((index, test)) = done else { return };
-        let credit = &mut self.found[index];
-        let value = test.design.0[credit.option];
-        if value == 0 {
-            let defeated = test.results.iter().enumerate().filter(|(_, it)| it.defeat.is_some());
-            credit.stops = defeated.map(|(attack, _)| attack).collect();
-        } else if let Some((attack, _)) = test.worst_defeat() {
-            credit.nearest = Some((value, attack));
+        if let Some(test) = self.pending.front_mut() {
+            test.evaluation.step();
         }
-        if test.worst_defeat().is_none() && test.cost() < test.brief.cost(&self.design) {
-            credit.cheaper = Some(value);
-            self.pending.retain(|(other, _)| *other != index);
+        if let Some(test) = self.pending.pop_front_if(|test| test.evaluation.is_complete()) {
+            self.record(&test);
         }
     }
+
+    /// Stores the result of a complete test in its option's credit.
+    fn record(&mut self, test: &Test) {
+        let evaluation = &test.evaluation;
+        let credit = &mut self.found[test.credit_index];
+        let value = evaluation.design.0[credit.option];
+        let saves_cost = evaluation.cost() < evaluation.brief.cost(&self.design);
+        match evaluation.worst_defeat() {
+            Some(_) if value == FIRST_VALUE => {
+                credit.stops =
+                    evaluation.results.iter().positions(|result| result.defeat.is_some()).collect();
+            }
+            // Values are tested cheapest first, so the last failure to be stored is the costliest.
+            Some((attack, _)) => credit.nearest = Some(FailingValue { value, attack }),
+            // This value survives and costs less, so the option's remaining tests are not needed.
+            None if saves_cost => {
+                credit.cheaper = Some(value);
+                self.pending.retain(|other| other.credit_index != test.credit_index);
+            }
+            // The design survives without the option, but that saves nothing.
+            None => {}
+        }
+    }
+}
+
+/// Lists the designs that save cost with another value for `option`, cheapest first. The option's
+/// first value is left out.
+fn cheaper_designs(brief: &Brief, design: &Design, option: usize) -> Vec<Design> {
+    let mut designs: Vec<Design> = (1..brief.options[option].values.len())
+        .map(|value| design.with(option, value))
+        .filter(|other| brief.cost(other) < brief.cost(design))
+        .collect();
+    designs.sort_by_key(|other| brief.cost(other));
+    designs
 }

@@ -1,4 +1,11 @@
 //! Tests a design: runs each attack with several seeds, in steps that are short enough for a frame.
+//!
+//! An *attack* is a set of faults from the design challenge's brief. It *defeats* the design if a
+//! run breaks one of the brief's requirements. Each requirement lists the *checks* that test it:
+//! safety, a property in the scenario's `expect`, or an SLO.
+//!
+//! Create an `Evaluation` with `new` to run every attack, with `quick` to stop at the first defeat,
+//! or with `against` to test one requirement in one attack. Then call `step` until `is_complete`.
 
 use std::ops::ControlFlow;
 
@@ -9,10 +16,17 @@ use crate::lab::{Scenario, Trial};
 use crate::oracles::{Finding, Severity, Signal};
 use crate::sim::{Instant, Span, TraceLevel};
 
-/// The seeds, from 1, with which each attack is run.
+/// The number of seeds with which each attack is run, starting from seed 1.
 pub(crate) const SEEDS: u64 = 3;
 /// The simulated time of one step.
 const STEP: Span = Span::millis(500);
+
+/// How many runs or tests are done, and how many there are in total.
+#[derive(Clone, Copy)]
+pub(crate) struct Progress {
+    pub done: usize,
+    pub total: usize,
+}
 
 /// The requirement that a run did not meet.
 #[derive(Clone, Debug)]
@@ -39,6 +53,7 @@ impl Breach {
     }
 }
 
+/// A run that broke a requirement.
 #[derive(Clone, Debug)]
 pub(crate) struct Defeat {
     pub seed: u64,
@@ -58,22 +73,26 @@ pub(crate) struct AttackResult {
 /// One run in progress.
 #[derive(Clone, Debug)]
 struct Run {
+    seed: u64,
     trial: Trial,
+    /// Measures the service levels, for the SLOs.
     recorder: Option<Recorder>,
     now: Instant,
 }
 
+/// The progress and results of testing one design. It simulates one run at a time.
 #[derive(Clone, Debug)]
 pub(crate) struct Evaluation {
     pub brief: &'static Brief,
     pub design: Design,
+    /// The number of seeds with which each attack is run.
     pub seeds: u64,
     /// The result of each attack so far.
     pub results: Vec<AttackResult>,
     /// Whether the first defeat ends the evaluation.
     stops_early: bool,
     /// The one requirement to test, or `None` for all.
-    only: Option<&'static str>,
+    only_requirement: Option<&'static str>,
     /// The scenario of the attack in progress.
     scenario: Option<Scenario>,
     run: Option<Run>,
@@ -82,16 +101,15 @@ pub(crate) struct Evaluation {
 impl Evaluation {
     pub fn new(brief: &'static Brief, design: Design) -> Evaluation {
         let results = vec![AttackResult::default(); brief.attacks.len()];
-        let (scenario, run) = (None, None);
         Evaluation {
             brief,
             design,
             seeds: SEEDS,
             results,
             stops_early: false,
-            only: None,
-            scenario,
-            run,
+            only_requirement: None,
+            scenario: None,
+            run: None,
         }
     }
 
@@ -104,92 +122,113 @@ impl Evaluation {
     pub fn against(
         brief: &'static Brief,
         design: Design,
-        (attack, check): (usize, &str),
+        attack: usize,
+        check: &str,
     ) -> Evaluation {
+        // Mark every other attack as done.
         let mut results = vec![AttackResult { runs: SEEDS, defeat: None }; brief.attacks.len()];
         results[attack].runs = 0;
-        Evaluation { results, only: brief.requirement(check), ..Evaluation::new(brief, design) }
+        let only_requirement = brief.requirement(check);
+        Evaluation { results, only_requirement, ..Evaluation::new(brief, design) }
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.current_attack().is_none()
     }
 
     /// Returns the index of the attack in progress, or `None` if the evaluation is complete.
-    pub fn current_attack(&self) -> Option<usize> {
-        let next = (0..self.results.len()).find(|attack| self.is_open(*attack));
-        next.filter(|_| !self.stops_early || self.worst_defeat().is_none())
+    fn current_attack(&self) -> Option<usize> {
+        if self.stops_early && self.worst_defeat().is_some() {
+            return None;
+        }
+        (0..self.results.len()).find(|&attack| self.needs_another_run(attack))
     }
 
-    fn is_open(&self, attack: usize) -> bool {
+    fn needs_another_run(&self, attack: usize) -> bool {
         let result = &self.results[attack];
-        // A missed SLO must not hide a violation of safety with a later seed.
-        let may_be_unsafe = self.only.is_none() && !self.brief.attacks[attack].allows_stale_reads;
-        result.runs < self.seeds
-            && result.defeat.as_ref().is_none_or(|it| may_be_unsafe && !it.breach.is_unsafe())
+        if result.runs >= self.seeds {
+            return false;
+        }
+        let Some(defeat) = &result.defeat else { return true };
+        // The attack has already defeated the design. Try further seeds only if one could still
+        // violate safety, which is worse and must not be hidden by a missed SLO.
+        let may_be_unsafe =
+            self.only_requirement.is_none() && !self.brief.attacks[attack].allows_stale_reads;
+        may_be_unsafe && !defeat.breach.is_unsafe()
     }
 
     /// Returns the number of runs that are done or no longer needed, and of all runs.
-    pub fn progress(&self) -> (usize, usize) {
-        let done = |attack: usize| {
-            if self.is_open(attack) { self.results[attack].runs } else { self.seeds }
-        };
+    pub fn progress(&self) -> Progress {
         let attacks = self.results.len();
-        ((0..attacks).map(done).sum::<u64>() as usize, attacks * self.seeds as usize)
+        let mut done = 0;
+        for (attack, result) in self.results.iter().enumerate() {
+            done += if self.needs_another_run(attack) { result.runs } else { self.seeds };
+        }
+        Progress { done: done as usize, total: attacks * self.seeds as usize }
     }
 
     #[cfg(test)]
     #[must_use]
     pub fn finished(mut self) -> Evaluation {
-        while self.current_attack().is_some() {
+        while !self.is_complete() {
             self.step();
         }
         self
     }
 
+    /// Simulates one `STEP` of the current run, and records the result if the run has ended.
     pub fn step(&mut self) {
         let Some(index) = self.current_attack() else { return };
-        let (attack, result) = (&self.brief.attacks[index], &mut self.results[index]);
-        let scenario =
-            self.scenario.get_or_insert_with(|| self.brief.scenario(&self.design, attack));
-        let (seed, end) = (result.runs + 1, Instant(scenario.until.0));
-        let run = self.run.get_or_insert_with(|| Run {
-            trial: Trial::new(scenario, seed, TraceLevel::Milestones),
-            recorder: Recorder::new(scenario),
-            now: Instant::ZERO,
-        });
-        run.now = (run.now + STEP).min(end);
-        let mut violation = None;
-        let (brief, only) = (self.brief, self.only);
-        let is_tested = |check: &str| only.is_none() || brief.requirement(check) == only;
-        let must_be_safe = !attack.allows_stale_reads && is_tested(SAFETY);
-        run.trial.run(run.now, |record, signals| {
-            run.recorder.iter_mut().for_each(|recorder| recorder.observe(record));
-            let mut raised = signals.iter().filter_map(Signal::raised);
-            violation = raised.find(|it| must_be_safe && it.is_safety()).cloned();
-            if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-        });
-        let breach = match violation {
-            Some(finding) => Some((finding.at, Breach::Unsafe(finding))),
-            None if run.now < end => return,
-            None => run.breach(scenario, &is_tested),
+        let brief = self.brief;
+        let attack = &brief.attacks[index];
+        let only_requirement = self.only_requirement;
+        let is_tested = |check: &str| {
+            only_requirement.is_none() || brief.requirement(check) == only_requirement
         };
-        if let Some((at, breach)) =
-            breach.filter(|(_, it)| result.defeat.is_none() || it.is_unsafe())
-        {
-            result.defeat = Some(Defeat { seed, breach, at });
-        }
+
+        let scenario = self.scenario.get_or_insert_with(|| brief.scenario(&self.design, attack));
+        let seed = self.results[index].runs + 1;
+        let run = self.run.get_or_insert_with(|| Run::new(scenario, seed));
+        let end = Instant(scenario.until.0);
+        let must_be_safe = !attack.allows_stale_reads && is_tested(SAFETY);
+
+        // A violation of safety ends the run at once. The other checks wait for the end of the run.
+        let defeat = match run.advance(end, must_be_safe) {
+            Some(violation) => {
+                Some(Defeat { seed, at: violation.at, breach: Breach::Unsafe(violation) })
+            }
+            None if run.now < end => return,
+            None => run
+                .unmet_expectation(scenario, &is_tested)
+                .or_else(|| run.missed_slo(scenario, &is_tested)),
+        };
+        self.finish_run(index, defeat);
+    }
+
+    /// Counts a finished run. Keeps its defeat if that is the attack's first, or violates safety.
+    fn finish_run(&mut self, attack: usize, defeat: Option<Defeat>) {
+        let result = &mut self.results[attack];
         result.runs += 1;
+        if let Some(defeat) = defeat
+            && (result.defeat.is_none() || defeat.breach.is_unsafe())
+        {
+            result.defeat = Some(defeat);
+        }
+
         self.run = None;
-        if self.current_attack() != Some(index) {
+        if self.current_attack() != Some(attack) {
             self.scenario = None;
         }
     }
 
-    /// Returns the first attack that violates safety or else the first that wins at all, by its index.
+    /// Returns the first defeat that violates safety, or else the first of any kind, with the index
+    /// of its attack.
     pub fn worst_defeat(&self) -> Option<(usize, &Defeat)> {
-        let defeats = self
-            .results
-            .iter()
-            .enumerate()
-            .filter_map(|(index, it)| Some((index, it.defeat.as_ref()?)));
-        defeats.min_by_key(|(_, defeat)| !defeat.breach.is_unsafe())
+        let results = self.results.iter().enumerate();
+        let mut defeats =
+            results.filter_map(|(attack, result)| Some((attack, result.defeat.as_ref()?)));
+        let first_unsafe = defeats.clone().find(|(_, defeat)| defeat.breach.is_unsafe());
+        first_unsafe.or_else(|| defeats.next())
     }
 
     pub fn cost(&self) -> u32 {
@@ -203,27 +242,68 @@ impl Evaluation {
 }
 
 impl Run {
-    /// Judges a run that has ended without a safety violation.
-    fn breach(
+    fn new(scenario: &Scenario, seed: u64) -> Run {
+        Run {
+            seed,
+            trial: Trial::new(scenario, seed, TraceLevel::Milestones),
+            recorder: Recorder::new(scenario),
+            now: Instant::ZERO,
+        }
+    }
+
+    /// Simulates one `STEP`, but not beyond `end`. If the run `must_be_safe`, stops at the first
+    /// violation of safety and returns it.
+    fn advance(&mut self, end: Instant, must_be_safe: bool) -> Option<Finding> {
+        self.now = (self.now + STEP).min(end);
+        let mut violation = None;
+        self.trial.run(self.now, |record, signals| {
+            if let Some(recorder) = &mut self.recorder {
+                recorder.observe(record);
+            }
+            if must_be_safe {
+                let mut findings = signals.iter().filter_map(Signal::raised);
+                violation = findings.find(|finding| finding.is_safety()).cloned();
+            }
+            if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        violation
+    }
+
+    /// Returns a defeat for the first tested entry of the scenario's `expect` that the run fails.
+    fn unmet_expectation(
         &self,
         scenario: &Scenario,
         is_tested: &dyn Fn(&str) -> bool,
-    ) -> Option<(Instant, Breach)> {
-        let verdicts = self.trial.oracles().verdicts(self.now);
-        let mut unmet = scenario.expect.iter().filter(|it| {
-            is_tested(it.property()) && !it.judge(self.trial.oracles(), self.now).is_met()
-        });
-        if let Some(it) = unmet.find_map(|it| verdicts.iter().find(|v| v.property == it.property()))
-        {
-            let is_lasting = it.grade == Severity::Stall;
-            let at = it.at.filter(|_| !is_lasting);
-            return Some((at.unwrap_or(self.now), Breach::Unexpected(it.property)));
-        }
+    ) -> Option<Defeat> {
+        let oracles = self.trial.oracles();
+        let verdicts = oracles.verdicts(self.now);
+        let verdict = scenario
+            .expect
+            .iter()
+            .filter(|expected| is_tested(expected.property()))
+            .filter(|expected| !expected.judge(oracles, self.now).is_met())
+            .find_map(|expected| {
+                verdicts.iter().find(|verdict| verdict.property == expected.property())
+            })?;
+
+        // A stall lasts, so the end of the run shows it best.
+        let at = match verdict.at {
+            Some(at) if verdict.grade != Severity::Stall => at,
+            _ => self.now,
+        };
+        Some(Defeat { seed: self.seed, breach: Breach::Unexpected(verdict.property), at })
+    }
+
+    /// Returns a defeat for the first tested SLO that the run misses.
+    fn missed_slo(&self, scenario: &Scenario, is_tested: &dyn Fn(&str) -> bool) -> Option<Defeat> {
         let results = self.recorder.as_ref()?.levels(self.now).check_objectives(&scenario.slo);
         let missed =
             results.into_iter().find(|result| is_tested(&result.name) && !result.is_met())?;
-        // Stop just before the window ends, which may be the moment that a fault heals.
-        let end = missed.window.as_ref().map_or(self.now, |window| Instant(window.end.0 - 1_000));
-        Some((end, Breach::Slo(missed)))
+        let at = match &missed.window {
+            // Stop just before the window ends, which may be the moment that a fault heals.
+            Some(window) => Instant(window.end.0 - Span::millis(1).0),
+            None => self.now,
+        };
+        Some(Defeat { seed: self.seed, breach: Breach::Slo(missed), at })
     }
 }

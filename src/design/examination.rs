@@ -1,7 +1,18 @@
-//! Measures a run, to check that it shows the mechanism that a brief gives for a losing value.
+//! Measures the symptoms of a run that has defeated a learner's design.
+//!
+//! A design challenge explains a bad choice with a sentence, such as "a request that meets the dead
+//! leader is never sent again". The sentence is shown only if the run has the matching `Symptom`.
+//! To find out, an `Examination` repeats the run with a full trace and collects what the symptoms
+//! need.
+//!
+//! Call `step` until it returns `true`, and then `measure` for each symptom. A symptom whose name
+//! ends in `From` holds a lower bound: `FsyncFrom(min)` means that the median fsync takes at least
+//! `min`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{ControlFlow, Range};
+
+use itertools::Itertools;
 
 use super::symptoms::{Measurement, Symptom};
 use crate::lab::service_levels::percentile;
@@ -15,7 +26,7 @@ use crate::sim::{
 /// The simulated time of one step.
 const STEP: Span = Span::millis(500);
 /// The time for a failover, or for a new version to reach every replica.
-const SETTLING: Span = Span::secs(2);
+const SETTLING_TIME: Span = Span::secs(2);
 
 /// A rerun with a full trace, and what it has shown so far.
 #[derive(Debug)]
@@ -23,50 +34,76 @@ pub(crate) struct Examination {
     trial: Trial,
     now: Instant,
     end: Instant,
-    seen: Seen,
+    facts: Facts,
+}
+
+/// What the trace has shown so far.
+#[derive(Debug, Default)]
+struct Facts {
+    first_fault: Option<Instant>,
+    crashed: BTreeSet<Address>,
+    requests: BTreeMap<u64, Request>,
+    /// When each disk write began that is not yet synced, by node and write number.
+    pending_writes: BTreeMap<(Address, u64), Instant>,
+    fsync_times: Vec<Span>,
+    /// The number of unsynced writes that were lost.
+    lost_writes: u64,
+    dropped_peer_messages: usize,
+    /// When a node first became leader after the first fault.
+    election: Option<Instant>,
+    /// The log slots in which each request was committed.
+    slots_by_request: BTreeMap<u64, BTreeSet<u64>>,
+    /// For each key, the version that each replica has.
+    versions: BTreeMap<u64, BTreeMap<Address, ReplicaVersion>>,
+    health_reports: Vec<HealthReport>,
+    /// Whether any client has avoided a node.
+    is_any_node_avoided: bool,
+    /// How often the nodes took each kind of decision.
+    decisions: BTreeMap<DecisionKind, usize>,
 }
 
 #[derive(Debug)]
 struct Request {
     client: Address,
+    /// When each attempt began. Never empty.
     attempts: Vec<Instant>,
-    /// When it ended, and whether it succeeded.
-    end: Option<(Instant, bool)>,
+    status: RequestStatus,
 }
 
-#[derive(Debug, Default)]
-struct Seen {
-    first_fault: Option<Instant>,
-    crashed: BTreeSet<Address>,
-    requests: BTreeMap<u64, Request>,
-    open_writes: BTreeMap<(Address, u64), Instant>,
-    fsyncs: Vec<Span>,
-    unsynced: u64,
-    dropped_peer_messages: usize,
-    /// When a node first became leader after the first fault.
-    election: Option<Instant>,
-    /// The log entries of each request.
-    entries: BTreeMap<u64, BTreeSet<u64>>,
-    /// For each key and replica, its version and since when it has had it.
-    versions: BTreeMap<u64, BTreeMap<Address, (StoredVersion, Instant)>>,
-    /// Each verdict of a detector: its time and name, the node, and whether that is healthy.
-    verdicts: Vec<(Instant, &'static str, Address, bool)>,
-    is_avoided: bool,
-    decisions: BTreeMap<DecisionKind, usize>,
+#[derive(Debug)]
+enum RequestStatus {
+    Pending,
+    Served(Instant),
+    Failed,
+}
+
+#[derive(Debug)]
+struct ReplicaVersion {
+    stored: StoredVersion,
+    since: Instant,
+}
+
+/// A failure detector's report that a node is healthy or unhealthy.
+#[derive(Debug)]
+struct HealthReport {
+    at: Instant,
+    detector: &'static str,
+    node: Address,
+    is_healthy: bool,
 }
 
 impl Examination {
-    /// Begins to rerun `session` up to its present.
+    /// Begins to rerun `session` up to its current time.
     pub fn new(session: &Session) -> Examination {
         let trial = Trial::new(session.scenario(), session.seed(), TraceLevel::Everything);
-        Examination { trial, now: Instant::ZERO, end: session.clock(), seen: Seen::default() }
+        Examination { trial, now: Instant::ZERO, end: session.clock(), facts: Facts::default() }
     }
 
-    /// Returns whether the rerun is complete.
+    /// Simulates one `STEP`. Returns whether the rerun is complete.
     pub fn step(&mut self) -> bool {
         self.now = (self.now + STEP).min(self.end);
         self.trial.run(self.now, |record, _| {
-            self.seen.observe(record);
+            self.facts.observe(record);
             ControlFlow::Continue(())
         });
         self.now == self.end
@@ -74,239 +111,315 @@ impl Examination {
 
     /// Returns the evidence for `symptom`, if the run shows it.
     pub fn measure(&self, symptom: Symptom, session: &Session) -> Option<Measurement> {
-        let seen = &self.seen;
-        let attempts =
-            |event| session.requests().attempts(event, Instant::ZERO, session.next_record());
-        let [requests, retries] = [AttemptEvent::First, AttemptEvent::Retry].map(attempts);
-        let median =
-            |mut spans: Vec<Span>, least| percentile(&mut spans, 50).filter(|it| *it >= least);
+        let facts = &self.facts;
         match symptom {
-            Symptom::TooFewNodes => seen.too_few_nodes(session),
-            Symptom::LatencyFrom(least) => {
-                let period = Instant::ZERO..seen.first_fault.unwrap_or(self.end);
-                median(seen.latencies(&period), least).map(Measurement::Latency)
+            Symptom::TooFewNodes => facts.too_few_nodes(session),
+            Symptom::LatencyFrom(min) => {
+                let period = Instant::ZERO..facts.first_fault.unwrap_or(self.end);
+                median_if_at_least(facts.latencies(&period), min).map(Measurement::Latency)
             }
-            Symptom::LaterLatencyFrom(least) => {
-                let period = seen.first_fault? + SETTLING..self.end;
-                median(seen.latencies(&period), least).map(Measurement::LaterLatency)
+            Symptom::LaterLatencyFrom(min) => {
+                let period = (facts.first_fault? + SETTLING_TIME)..self.end;
+                median_if_at_least(facts.latencies(&period), min).map(Measurement::LaterLatency)
             }
-            Symptom::FsyncFrom(least) => median(seen.fsyncs.clone(), least).map(Measurement::Fsync),
-            Symptom::UnsyncedFrom(least) => {
-                (seen.unsynced >= least).then_some(Measurement::Unsynced(seen.unsynced))
+            Symptom::FsyncFrom(min) => {
+                median_if_at_least(facts.fsync_times.clone(), min).map(Measurement::Fsync)
             }
-            Symptom::FailsAfter(attempts) => {
-                let requests = seen
-                    .requests
-                    .values()
-                    .filter(|it| it.has_failed() && it.attempts.len() == attempts)
-                    .count();
-                (requests > 0).then_some(Measurement::Failed { requests, attempts })
+            Symptom::UnsyncedFrom(min) => {
+                (facts.lost_writes >= min).then_some(Measurement::Unsynced(facts.lost_writes))
             }
-            Symptom::RetryWaitFrom(least) => {
-                let pairs = seen.requests.values().flat_map(|it| it.attempts.windows(2));
-                median(pairs.map(|it| it[1].since(it[0])).collect(), least)
-                    .map(Measurement::RetryWait)
+            Symptom::FailsAfter(attempts) => facts.failures_after(attempts),
+            Symptom::RetryWaitFrom(min) => {
+                median_if_at_least(facts.retry_waits(), min).map(Measurement::RetryWait)
             }
-            Symptom::TimeoutsFrom(least) => {
-                let percent =
-                    (attempts(AttemptEvent::Timeout) * 100).checked_div(requests + retries)?;
-                (percent >= least).then_some(Measurement::Timeouts { percent })
+            Symptom::TimeoutsFrom(min) => {
+                let percent = timeout_percent(session)?;
+                (percent >= min).then_some(Measurement::Timeouts { percent })
             }
-            Symptom::RetriesFrom(least) => (retries * 100 >= requests * least)
-                .then_some(Measurement::Retries { retries, requests }),
-            Symptom::FailoverFrom(least) => {
-                let took = seen.election?.since(seen.first_fault?);
-                (took >= least).then_some(Measurement::Failover(took))
+            Symptom::RetriesFrom(min) => {
+                let requests = count_attempts(session, AttemptEvent::First);
+                let retries = count_attempts(session, AttemptEvent::Retry);
+                // `min` is in retries per 100 requests.
+                (retries * 100 >= requests * min)
+                    .then_some(Measurement::Retries { retries, requests })
             }
-            Symptom::QueueFrom(least) => {
-                let longest = session.scene().nodes.iter().map(|it| it.inbox as u64).max()?;
-                (longest >= least).then_some(Measurement::Queue(longest))
+            Symptom::FailoverFrom(min) => {
+                facts.failover_time().filter(|time| *time >= min).map(Measurement::Failover)
             }
-            Symptom::DropsPeerMessages => Some(seen.dropped_peer_messages)
-                .filter(|it| *it > 0)
-                .map(Measurement::DroppedPeerMessages),
-            Symptom::AcknowledgesEarly => seen
-                .decisions
-                .get(&DecisionKind::AcknowledgesEarly)
-                .copied()
-                .map(Measurement::EarlyAcks),
-            Symptom::Election => {
-                Some(Measurement::Election(seen.election?.since(seen.first_fault?)))
+            Symptom::QueueFrom(min) => {
+                let longest = session.scene().nodes.iter().map(|node| node.inbox as u64).max()?;
+                (longest >= min).then_some(Measurement::Queue(longest))
             }
-            Symptom::OneSideFails => seen.failing_clients(),
-            Symptom::StaleReplicas => seen.stale_keys(self.end, session.scenario().nodes.into()),
-            Symptom::UnnoticedFrom(least) => {
-                let percent = seen.unnoticed_percent(self.end)?;
-                (percent >= least).then_some(Measurement::Unnoticed { percent })
+            Symptom::DropsPeerMessages => {
+                let dropped = facts.dropped_peer_messages;
+                (dropped > 0).then_some(Measurement::DroppedPeerMessages(dropped))
             }
-            Symptom::IgnoredAlarm => {
-                seen.first_alarm().filter(|_| !seen.is_avoided).map(Measurement::IgnoredAlarm)
+            Symptom::AcknowledgesEarly => {
+                let writes = facts.decisions.get(&DecisionKind::AcknowledgesEarly)?;
+                Some(Measurement::EarlyAcks(*writes))
             }
-            _ => seen.shows(symptom, session).then_some(Measurement::Seen),
+            Symptom::Election => facts.failover_time().map(Measurement::Election),
+            Symptom::OneSideFails => facts.failing_clients(),
+            Symptom::StaleReplicas => facts.stale_keys(self.end, session.scenario().nodes.into()),
+            Symptom::UnnoticedFrom(min) => {
+                let percent = facts.unnoticed_percent(self.end)?;
+                (percent >= min).then_some(Measurement::Unnoticed { percent })
+            }
+            // An alarm was not ignored if any client avoided a node.
+            Symptom::IgnoredAlarm if facts.is_any_node_avoided => None,
+            Symptom::IgnoredAlarm => facts.first_suspect().map(Measurement::IgnoredAlarm),
+            _ => facts.has_symptom_without_figure(symptom, session).then_some(Measurement::Seen),
         }
     }
 }
 
-impl Request {
-    fn has_failed(&self) -> bool {
-        self.end.is_some_and(|(_, is_served)| !is_served)
-    }
+fn median_if_at_least(mut spans: Vec<Span>, min: Span) -> Option<Span> {
+    percentile(&mut spans, 50).filter(|median| *median >= min)
 }
 
-impl Seen {
+fn count_attempts(session: &Session, event: AttemptEvent) -> usize {
+    session.requests().attempts(event, Instant::ZERO, session.next_record())
+}
+
+/// Returns the percentage of attempts that timed out, or `None` if there was no attempt.
+fn timeout_percent(session: &Session) -> Option<usize> {
+    let attempts =
+        count_attempts(session, AttemptEvent::First) + count_attempts(session, AttemptEvent::Retry);
+    (count_attempts(session, AttemptEvent::Timeout) * 100).checked_div(attempts)
+}
+
+impl Facts {
+    /// Updates the facts with one trace record. `record.who` is the node at which it happened.
     fn observe(&mut self, record: &Record) {
         let at = record.at;
         if let Some((_, decision)) = record.decision() {
             *self.decisions.entry(decision.kind).or_default() += 1;
         }
-        match (&record.what, record.who) {
-            (EventKind::Injected(_), _) => _ = self.first_fault.get_or_insert(at),
-            (EventKind::Life(ProcessState::Down), Some(node)) => _ = self.crashed.insert(node),
-            (EventKind::Saved { ticket }, Some(node)) => {
-                _ = self.open_writes.insert((node, *ticket), at);
+        match &record.what {
+            EventKind::Injected(_) if self.first_fault.is_none() => self.first_fault = Some(at),
+            EventKind::Life(ProcessState::Down) if let Some(node) = record.who => {
+                self.crashed.insert(node);
             }
-            (EventKind::Synced { ticket }, Some(node)) => {
-                self.fsyncs
-                    .extend(self.open_writes.remove(&(node, *ticket)).map(|it| at.since(it)));
+            // A disk write is issued (`Saved`), and later becomes durable (`Synced`).
+            EventKind::Saved { ticket: write } if let Some(node) = record.who => {
+                self.pending_writes.insert((node, *write), at);
             }
-            (EventKind::Forgot { writes }, _) => self.unsynced += writes,
-            (EventKind::Withheld { from, why: DropReason::Overflow | DropReason::Shed, .. }, _) => {
-                self.dropped_peer_messages += usize::from(from.is_node());
+            EventKind::Synced { ticket: write } if let Some(node) = record.who => {
+                if let Some(began) = self.pending_writes.remove(&(node, *write)) {
+                    self.fsync_times.push(at.since(began));
+                }
             }
-            (EventKind::Noted(ProtocolEvent::Role { role, .. }), _)
+            // A crash lost disk writes.
+            EventKind::Forgot { writes } => self.lost_writes += writes,
+            // A message from another node was dropped because of overload.
+            EventKind::Withheld { from, why: DropReason::Overflow | DropReason::Shed, .. }
+                if from.is_node() =>
+            {
+                self.dropped_peer_messages += 1;
+            }
+            EventKind::Noted(ProtocolEvent::Role { role, .. })
                 if role.leads() && self.first_fault.is_some() =>
             {
                 self.election.get_or_insert(at);
             }
-            (EventKind::Noted(ProtocolEvent::Decided { slot, entry }), _) if entry.value != 0 => {
-                self.entries.entry(entry.value).or_default().insert(*slot);
+            // A log entry was committed. Its value is the request's key, or 0 for a no-op.
+            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) if entry.value != 0 => {
+                self.slots_by_request.entry(entry.value).or_default().insert(*slot);
             }
-            (EventKind::Noted(ProtocolEvent::Holds(version)), Some(node)) => {
-                self.versions.entry(version.key).or_default().insert(node, (*version, at));
+            // A replica stored a new version of a key.
+            EventKind::Noted(ProtocolEvent::Holds(stored)) if let Some(node) = record.who => {
+                let replicas = self.versions.entry(stored.key).or_default();
+                replicas.insert(node, ReplicaVersion { stored: *stored, since: at });
             }
-            (EventKind::Client(report), _) => self.observe_client(*report, at),
+            EventKind::Client(report) => self.observe_client(*report, at),
             _ => {}
         }
     }
 
+    /// Tracks the attempts and outcome of each client request, and the reports of failure
+    /// detectors.
     fn observe_client(&mut self, report: ClientReport, at: Instant) {
         let request = report.call().and_then(|call| self.requests.get_mut(&call.key()));
         match (report, request) {
             (ClientReport::Called { call, .. }, _) if matches!(call.client, Address::Client(_)) => {
+                let status = RequestStatus::Pending;
                 self.requests.insert(
                     call.key(),
-                    Request { client: call.client, attempts: vec![at], end: None },
+                    Request { client: call.client, attempts: vec![at], status },
                 );
             }
             (ClientReport::Retried { .. }, Some(request)) => request.attempts.push(at),
             (ClientReport::Returned { outcome, .. }, Some(request)) => {
-                request.end = Some((at, outcome.failure().is_none()));
+                let is_served = outcome.failure().is_none();
+                request.status =
+                    if is_served { RequestStatus::Served(at) } else { RequestStatus::Failed };
             }
-            (ClientReport::GaveUp { .. }, Some(request)) => request.end = Some((at, false)),
-            (ClientReport::Judged { node, healthy, by }, _) => {
-                self.verdicts.push((at, by, node, healthy));
+            (ClientReport::GaveUp { .. }, Some(request)) => request.status = RequestStatus::Failed,
+            (ClientReport::Judged { node, healthy: is_healthy, by: detector }, _) => {
+                self.health_reports.push(HealthReport { at, detector, node, is_healthy });
             }
-            (ClientReport::Avoided { .. }, _) => self.is_avoided = true,
+            (ClientReport::Avoided { .. }, _) => self.is_any_node_avoided = true,
             _ => {}
         }
     }
 
     /// Returns whether the run shows a symptom that has no figure.
-    fn shows(&self, symptom: Symptom, session: &Session) -> bool {
-        let decides = |is: fn(&DecisionKind) -> bool| self.decisions.keys().any(is);
+    fn has_symptom_without_figure(&self, symptom: Symptom, session: &Session) -> bool {
+        let mut decisions = self.decisions.keys();
         match symptom {
-            Symptom::FalseAlarm => self.first_fault.is_none() && self.first_alarm().is_some(),
-
+            // A detector reported a node in a run that has no fault.
+            Symptom::FalseAlarm => self.first_fault.is_none() && self.first_suspect().is_some(),
+            // A request was committed in two log slots, and no node ignored a duplicate.
             Symptom::AppliedTwice => {
-                self.entries.values().any(|slots| slots.len() > 1)
-                    && !decides(|it| *it == DecisionKind::IgnoresDuplicate)
+                self.slots_by_request.values().any(|slots| slots.len() > 1)
+                    && !self.decisions.contains_key(&DecisionKind::IgnoresDuplicate)
             }
             Symptom::WrongRead => {
                 session.requests().counts(Instant::ZERO, session.next_record()).wrong_reads > 0
             }
+            // With R + W <= N, a read quorum can miss a write quorum.
             Symptom::DisjointQuorums => session
                 .quorum(&session.scene())
-                .is_some_and(|it| it.to_read + it.needed <= it.voters.len()),
-            Symptom::StepsDown => decides(|it| matches!(it, DecisionKind::StepsDown(_))),
-            Symptom::ReadsLocally => decides(|it| matches!(it, DecisionKind::ReadsLocally { .. })),
-            Symptom::SkipsCatchUp => decides(|it| *it == DecisionKind::SkipsCatchUp),
-
-            Symptom::AcceptsStalePrimary => {
-                decides(|it| matches!(it, DecisionKind::AcceptsStalePrimary { .. }))
+                .is_some_and(|quorum| quorum.to_read + quorum.needed <= quorum.voters.len()),
+            Symptom::StepsDown => decisions.any(|kind| matches!(kind, DecisionKind::StepsDown(_))),
+            Symptom::ReadsLocally => {
+                decisions.any(|kind| matches!(kind, DecisionKind::ReadsLocally { .. }))
             }
-            Symptom::SloppyAnswer => decides(|it| matches!(it, DecisionKind::SloppyAnswer { .. })),
-            Symptom::ReadsUnsettled => decides(|it| *it == DecisionKind::ReadsUnsettled),
+            Symptom::SkipsCatchUp => self.decisions.contains_key(&DecisionKind::SkipsCatchUp),
+            Symptom::AcceptsStalePrimary => {
+                decisions.any(|kind| matches!(kind, DecisionKind::AcceptsStalePrimary { .. }))
+            }
+            Symptom::SloppyAnswer => {
+                decisions.any(|kind| matches!(kind, DecisionKind::SloppyAnswer { .. }))
+            }
+            Symptom::ReadsUnsettled => self.decisions.contains_key(&DecisionKind::ReadsUnsettled),
             _ => false,
         }
     }
 
+    /// Counts the voters that never crashed and were never a fault's target. Returns `None` if they
+    /// are enough for a quorum.
     fn too_few_nodes(&self, session: &Session) -> Option<Measurement> {
         let quorum = session.quorum(&session.scene())?;
-        let faults = session.faults();
-        let targets: Vec<Address> = faults
-            .iter()
-            .filter_map(|(it, _)| session.targets_of(it.id))
-            .flatten()
-            .copied()
-            .collect();
-        let is_sound = |node: &&Address| !self.crashed.contains(node) && !targets.contains(node);
-        let (left, of, needed) =
-            (quorum.voters.iter().filter(is_sound).count(), quorum.voters.len(), quorum.needed);
-        (left < needed).then_some(Measurement::Nodes { left, of, needed })
+        let mut faulty = self.crashed.clone();
+        for (fault, _) in session.faults() {
+            faulty.extend(session.targets_of(fault.id).unwrap_or_default());
+        }
+        let left = quorum.voters.iter().filter(|node| !faulty.contains(node)).count();
+        let needed = quorum.needed;
+        (left < needed).then_some(Measurement::Nodes { left, of: quorum.voters.len(), needed })
     }
 
     /// Lists the latencies of the requests that were served within `period`.
     fn latencies(&self, period: &Range<Instant>) -> Vec<Span> {
-        let latency = |request: &Request| {
-            let (began, (ended, is_served)) = (request.attempts[0], request.end?);
-            (is_served && period.contains(&began) && period.contains(&ended))
-                .then(|| ended.since(began))
-        };
-        self.requests.values().filter_map(latency).collect()
-    }
-
-    fn failing_clients(&self) -> Option<Measurement> {
-        let mut balance: BTreeMap<Address, i32> = BTreeMap::new();
-        for request in self.requests.values().filter(|it| Some(it.attempts[0]) >= self.first_fault)
-        {
-            let is_served = request.end.is_some_and(|(_, is_served)| is_served);
-            *balance.entry(request.client).or_default() += if is_served { 1 } else { -1 };
+        let mut latencies = Vec::new();
+        for request in self.requests.values() {
+            let began = request.attempts[0];
+            if let RequestStatus::Served(ended) = request.status
+                && period.contains(&began)
+                && period.contains(&ended)
+            {
+                latencies.push(ended.since(began));
+            }
         }
-        let failing: Vec<Address> =
-            balance.iter().filter(|(_, it)| **it < 0).map(|(client, _)| *client).collect();
-        (1..balance.len()).contains(&failing.len()).then_some(Measurement::FailingClients(failing))
+        latencies
     }
 
+    /// Counts the requests that failed after exactly this many attempts.
+    fn failures_after(&self, attempts: usize) -> Option<Measurement> {
+        let failed = self
+            .requests
+            .values()
+            .filter(|request| matches!(request.status, RequestStatus::Failed));
+        let requests = failed.filter(|request| request.attempts.len() == attempts).count();
+        (requests > 0).then_some(Measurement::Failed { requests, attempts })
+    }
+
+    /// Lists the time between each retry and the attempt before it.
+    fn retry_waits(&self) -> Vec<Span> {
+        self.requests
+            .values()
+            .flat_map(|request| request.attempts.iter().tuple_windows())
+            .map(|(previous, retry)| retry.since(*previous))
+            .collect()
+    }
+
+    fn failover_time(&self) -> Option<Span> {
+        Some(self.election?.since(self.first_fault?))
+    }
+
+    /// Lists the clients for which most requests since the first fault were not served, if that is
+    /// true of some clients but not of all.
+    fn failing_clients(&self) -> Option<Measurement> {
+        let since = self.first_fault.unwrap_or(Instant::ZERO);
+        let mut served_minus_unserved: BTreeMap<Address, i32> = BTreeMap::new();
+        for request in self.requests.values().filter(|request| request.attempts[0] >= since) {
+            let is_served = matches!(request.status, RequestStatus::Served(_));
+            *served_minus_unserved.entry(request.client).or_default() +=
+                if is_served { 1 } else { -1 };
+        }
+
+        let failing: Vec<Address> = served_minus_unserved
+            .iter()
+            .filter(|(_, balance)| **balance < 0)
+            .map(|(client, _)| *client)
+            .collect();
+        let is_one_sided = !failing.is_empty() && failing.len() < served_minus_unserved.len();
+        is_one_sided.then_some(Measurement::FailingClients(failing))
+    }
+
+    /// Counts the keys that have a stale replica, if there are any.
     fn stale_keys(&self, now: Instant, nodes: usize) -> Option<Measurement> {
-        let is_stale = |replicas: &&BTreeMap<Address, (StoredVersion, Instant)>| {
-            let settled = replicas.values().filter(|(_, since)| now.since(*since) >= SETTLING);
-            settled.map(|(it, _)| it.version).max().is_some_and(|newest| {
-                replicas.values().filter(|(it, _)| it.version >= newest).count() < nodes
-            })
-        };
-        Some(self.versions.values().filter(is_stale).count())
-            .filter(|it| *it > 0)
-            .map(Measurement::StaleKeys)
+        let keys = self
+            .versions
+            .values()
+            .filter(|replicas| has_stale_replica(replicas, now, nodes))
+            .count();
+        (keys > 0).then_some(Measurement::StaleKeys(keys))
     }
 
-    fn first_alarm(&self) -> Option<Address> {
-        self.verdicts.iter().find(|(.., is_healthy)| !is_healthy).map(|(_, _, node, _)| *node)
+    /// Returns the first node that a detector reported as unhealthy.
+    fn first_suspect(&self) -> Option<Address> {
+        self.health_reports.iter().find(|report| !report.is_healthy).map(|report| report.node)
     }
 
     /// Returns the share of the time since the first fault in which no detector reported any node.
     fn unnoticed_percent(&self, now: Instant) -> Option<u64> {
-        let (fault, mut alarms) = (self.first_fault?, BTreeSet::new());
-        let (mut since, mut quiet) = (fault, 0);
-        for &(at, by, node, is_healthy) in &self.verdicts {
-            quiet += if alarms.is_empty() { at.max(fault).since(since).0 } else { 0 };
-            since = at.max(fault);
-            if is_healthy {
-                alarms.remove(&(by, node))
+        let first_fault = self.first_fault?;
+        // Replay the reports in order. `alarms` holds the (detector, node) pairs that are currently
+        // unhealthy, and the time between two reports is quiet if it is empty.
+        let mut alarms = BTreeSet::new();
+        let mut quiet_us = 0;
+        let mut counted_until = first_fault;
+        for report in &self.health_reports {
+            let at = report.at.max(first_fault);
+            if alarms.is_empty() {
+                quiet_us += at.since(counted_until).0;
+            }
+            counted_until = at;
+
+            let alarm = (report.detector, report.node);
+            if report.is_healthy {
+                alarms.remove(&alarm);
             } else {
-                alarms.insert((by, node))
-            };
+                alarms.insert(alarm);
+            }
         }
-        quiet += if alarms.is_empty() { now.since(since).0 } else { 0 };
-        (quiet * 100).checked_div(now.since(fault).0)
+        if alarms.is_empty() {
+            quiet_us += now.since(counted_until).0;
+        }
+        (quiet_us * 100).checked_div(now.since(first_fault).0)
     }
+}
+
+/// Returns whether one of the `nodes` lacks a version that another has had for `SETTLING_TIME`.
+fn has_stale_replica(
+    replicas: &BTreeMap<Address, ReplicaVersion>,
+    now: Instant,
+    nodes: usize,
+) -> bool {
+    let settled = replicas.values().filter(|replica| now.since(replica.since) >= SETTLING_TIME);
+    let Some(newest) = settled.map(|replica| replica.stored.version).max() else { return false };
+    let up_to_date = replicas.values().filter(|replica| replica.stored.version >= newest).count();
+    up_to_date < nodes
 }

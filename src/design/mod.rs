@@ -1,9 +1,12 @@
 //! Design challenges: the learner chooses a design for a brief, and the simulator attacks it.
 //!
-//! A brief is a data file in `assets/briefs`. Its options and attacks fill in a scenario template,
-//! so every run is an ordinary scenario with its own `expect` and `slo`.
+//! A *brief* is a data file in `assets/briefs`, with requirements, a budget and options such as the
+//! number of replicas. A *design* chooses one value for each option. An *attack* is a set of
+//! faults. Together they fill in the brief's scenario template, so every run is an ordinary
+//! scenario with its own `expect` and `slo`, and this module has no code for any one brief.
 //!
-//! This module therefore has no code for any one brief. `postmortem` explains a defeat with `causes`.
+//! An `attempt` starts with an `evaluation`, which runs every attack. If one breaks a requirement,
+//! `postmortem` explains that *defeat*. Otherwise `credits` finds out what each choice achieved.
 
 pub(crate) mod attempt;
 mod brief;

@@ -1,4 +1,22 @@
-//! Explains a defeat: the choices that allowed it, their mechanisms, and the lab's explanation.
+//! Explains why an attack defeated a learner's design: which choices allowed it, and by what
+//! mechanism.
+//!
+//! The work is done in short steps, and has four stages:
+//!
+//! 1. Repeat the run as a `Session`, which the learner can open in the lab.
+//! 2. Analyse the causes of the finding that broke the requirement.
+//! 3. Measure which of the learner's values have their symptoms in the run. These are the
+//!    *suspects*.
+//! 4. Find the values that must change. Start from the brief's solution, and restore the learner's
+//!    values one at a time, as long as the design still meets the requirement.
+//!
+//! A value is blamed only if it is a suspect and must change.
+//!
+//! The *brief* describes the challenge. A design chooses one *value* for each of its options, and
+//! an *attack* is a set of faults. The brief lists the *symptoms* that a run shows if a value
+//! causes its defeat, such as a slow failover.
+
+use itertools::Itertools;
 
 use super::evaluation::{Breach, Defeat, Evaluation};
 use super::examination::Examination;
@@ -6,21 +24,26 @@ use super::symptoms::Measurement;
 use super::{Brief, Design};
 use crate::causes::{self, CauseAnalysis};
 use crate::lab::Session;
-
 use crate::oracles::{Finding, Signal};
-use crate::sim::collections::Sort;
 
 /// The events that one step simulates.
-const MOVES: u64 = 2_000;
+const EVENTS_PER_STEP: u64 = 2_000;
 
 #[derive(Debug)]
 enum Stage {
+    /// Stage 1: repeats the run up to the defeat.
     Running,
+    /// Stage 2: finds the causes of the finding.
     Analysing(Box<CauseAnalysis>),
+    /// Stage 3: reruns with a full trace, to measure the symptoms.
     Examining(Box<Examination>),
-    /// Tests whether the repaired design still meets the requirement with one more of the learner's
-    /// values, by its place among the changed ones.
-    Blaming(usize, Box<Evaluation>),
+    /// Stage 4: tests whether the repaired design still meets the requirement if one of the
+    /// learner's values is restored.
+    Restoring {
+        /// The option's index in `Postmortem::options_to_restore`.
+        candidate: usize,
+        test: Box<Evaluation>,
+    },
     Done,
 }
 
@@ -28,6 +51,7 @@ enum Stage {
 #[derive(Clone, Debug)]
 pub(crate) struct Loss {
     pub option: usize,
+    /// The brief's sentence on how this value causes a defeat.
     pub mechanism: &'static str,
     pub measurement: Measurement,
 }
@@ -36,8 +60,9 @@ pub(crate) struct Loss {
 pub(crate) struct Postmortem {
     /// The lab's own run of the defeat.
     pub session: Session,
-    /// The finding that breaks the requirement, with its explanation. A missed SLO has none:
-    /// it sums up many requests, and the lab would explain just one episode of them.
+    /// The finding that breaks the requirement, with a summary of its causes (`causes::Brief`,
+    /// which is unrelated to a design brief). A missed SLO has none: it sums up many requests, and
+    /// the lab would explain just one episode of them.
     pub explanation: Option<(Finding, causes::Brief)>,
     /// The learner's design with as few changes as it needs to meet the requirement in that attack.
     pub repaired: Design,
@@ -73,88 +98,120 @@ impl Postmortem {
     }
 
     /// Lists the options that must change for the design to meet the requirement.
-    fn changed(&self) -> impl Iterator<Item = usize> {
+    fn changed_options(&self) -> impl Iterator<Item = usize> {
         (0..self.design.0.len()).filter(|option| self.design.0[*option] != self.repaired.0[*option])
     }
 
-    /// Lists the values that must change, and whose mechanism the run shows. It may not show every
-    /// one: without a second zone, the distance between zones costs nothing.
+    /// Lists the values to blame: those that must change, and whose symptom the run shows. A value
+    /// may have to change without showing a symptom. For example, the distance between zones costs
+    /// nothing until the design has a second zone.
     pub fn losses(&self) -> impl Iterator<Item = &Loss> {
-        self.suspects.iter().filter(|it| self.changed().any(|option| option == it.option))
+        self.suspects.iter().filter(|loss| self.changed_options().contains(&loss.option))
     }
 
     pub fn step(&mut self) {
         match &mut self.stage {
-            Stage::Running if self.session.advance_to(self.defeat.at, MOVES) => {
-                self.stage = self
-                    .analysis()
-                    .map_or_else(|| self.examine(), |it| Stage::Analysing(Box::new(it)));
+            Stage::Running => {
+                let has_arrived = self.session.advance_to(self.defeat.at, EVENTS_PER_STEP);
+                if has_arrived {
+                    self.stage = self.begin_analysis();
+                }
             }
             Stage::Analysing(analysis) => {
-                if analysis.work(MOVES).is_complete() {
+                if analysis.work(EVENTS_PER_STEP).is_complete() {
                     self.explanation =
                         Some((analysis.chain().finding, analysis.brief(&self.session)));
-                    self.stage = self.examine();
+                    self.stage = self.begin_examination();
                 }
             }
             Stage::Examining(examination) => {
-                if examination.step() {
-                    let (brief, is_unsafe) = (self.brief, self.defeat.breach.is_unsafe());
-                    let loss = |option| {
-                        let mut fitting = brief
-                            .value(&self.design, option)
-                            .loses
-                            .iter()
-                            .filter(|(it, _)| it.is_unsafe() == is_unsafe);
-                        fitting.find_map(|(symptom, mechanism)| {
-                            let measurement = examination.measure(*symptom, &self.session)?;
-                            Some(Loss { option, mechanism, measurement })
-                        })
-                    };
-                    self.suspects = (0..brief.options.len()).filter_map(loss).collect();
-                    self.stage = self.blame_from(0);
+                let is_complete = examination.step();
+                if is_complete {
+                    let breach = &self.defeat.breach;
+                    self.suspects =
+                        find_suspects(self.brief, &self.design, breach, examination, &self.session);
+                    self.stage = self.begin_restoring(0);
                 }
             }
-            Stage::Blaming(_, test) if test.current_attack().is_some() => test.step(),
-            Stage::Blaming(place, test) => {
-                let next = if test.worst_defeat().is_some() {
-                    *place + 1
-                } else {
-                    // An earlier change may have been needed only together with this one.
-                    self.repaired = test.design.clone();
-                    0
-                };
-                self.stage = self.blame_from(next);
+            Stage::Restoring { test, .. } if !test.is_complete() => test.step(),
+            // The learner's value brings the defeat back, so it must change. Try the next option.
+            Stage::Restoring { candidate, test } if test.worst_defeat().is_some() => {
+                let next_candidate = *candidate + 1;
+                self.stage = self.begin_restoring(next_candidate);
             }
-            Stage::Running | Stage::Done => {}
+            Stage::Restoring { test, .. } => {
+                // The learner's value is harmless, so keep it.
+                self.repaired = test.design.clone();
+                // Start again, because an earlier change may have been needed only together with
+                // this one.
+                self.stage = self.begin_restoring(0);
+            }
+            Stage::Done => {}
         }
     }
 
-    fn examine(&self) -> Stage {
-        Stage::Examining(Box::new(Examination::new(&self.session)))
-    }
-
-    /// Puts back the learner's value of the changed option at `place`.
-    fn blame_from(&self, place: usize) -> Stage {
-        let mut changed: Vec<usize> = self.changed().collect();
-        // A faster disk can hide an unsafe choice by chance. So the values that show no symptom go back
-        // first, and the blame stays with those that do.
-        changed.order_by_key(|option| self.suspects.iter().any(|it| it.option == *option));
-        changed.get(place).filter(|_| changed.len() > 1).map_or(Stage::Done, |&option| {
-            let design = self.repaired.with(option, self.design.0[option]);
-            let requirement = (self.attack, self.defeat.breach.check());
-            Stage::Blaming(place, Box::new(Evaluation::against(self.brief, design, requirement)))
-        })
-    }
-
-    fn analysis(&self) -> Option<CauseAnalysis> {
+    /// Begins the cause analysis, or skips it if there is no finding to analyse.
+    fn begin_analysis(&self) -> Stage {
         let property = match &self.defeat.breach {
             Breach::Unsafe(finding) => finding.property,
             Breach::Unexpected(property) => property,
-            Breach::Slo(_) => return None,
+            Breach::Slo(_) => return self.begin_examination(),
         };
-        let finding =
-            self.session.signals().filter_map(Signal::raised).find(|it| it.property == property)?;
-        Some(CauseAnalysis::new(&self.session, finding))
+        let mut findings = self.session.signals().filter_map(Signal::raised);
+        match findings.find(|finding| finding.property == property) {
+            Some(finding) => Stage::Analysing(Box::new(CauseAnalysis::new(&self.session, finding))),
+            None => self.begin_examination(),
+        }
     }
+
+    fn begin_examination(&self) -> Stage {
+        Stage::Examining(Box::new(Examination::new(&self.session)))
+    }
+
+    /// Begins to test the repaired design with the learner's value for one of `options_to_restore`.
+    fn begin_restoring(&self, candidate: usize) -> Stage {
+        let options = self.options_to_restore();
+        // Restoring the only change would give the learner's design, which is known to fail.
+        if options.len() <= 1 || candidate >= options.len() {
+            return Stage::Done;
+        }
+        let option = options[candidate];
+        let design = self.repaired.with(option, self.design.0[option]);
+        let test = Evaluation::against(self.brief, design, self.attack, self.defeat.breach.check());
+        Stage::Restoring { candidate, test: Box::new(test) }
+    }
+
+    /// Lists the options in which the repaired design still differs, in the order in which to try
+    /// them.
+    fn options_to_restore(&self) -> Vec<usize> {
+        let mut options: Vec<usize> = self.changed_options().collect();
+        // Restore the values without a symptom first, so that the blame stays with the suspects.
+        // Otherwise an unrelated change, such as a faster disk, could hide an unsafe choice by
+        // chance.
+        options.sort_by_key(|option| self.suspects.iter().any(|loss| loss.option == *option));
+        options
+    }
+}
+
+/// For each value of a design, finds the first of its symptoms that fits the breach and is in the
+/// run.
+fn find_suspects(
+    brief: &'static Brief,
+    design: &Design,
+    breach: &Breach,
+    examination: &Examination,
+    session: &Session,
+) -> Vec<Loss> {
+    let mut suspects = Vec::new();
+    for option in 0..brief.options.len() {
+        for (symptom, mechanism) in &brief.value(design, option).loses {
+            if symptom.explains_safety_violation() == breach.is_unsafe()
+                && let Some(measurement) = examination.measure(*symptom, session)
+            {
+                suspects.push(Loss { option, mechanism, measurement });
+                break;
+            }
+        }
+    }
+    suspects
 }

@@ -1,4 +1,4 @@
-//! The learner's best cost for each brief.
+//! The learner's best cost for each brief, which is one design challenge.
 //!
 //! Each passing cost is saved as an answer of a lesson named [`PROGRESS_NAME`], with the key
 //! `BRIEF/COST`. Progress files merge answers by key, so concurrent instances lose none.
@@ -11,11 +11,18 @@ pub(crate) const PROGRESS_NAME: &str = "design";
 
 /// Returns the progress to save for a design that passed.
 pub(crate) fn passed(brief: &Brief, cost: u32) -> LessonProgress {
-    let answer = (format!("{}/{cost}", brief.name), Answer { right: true, ..Answer::default() });
-    LessonProgress { answers: [answer].into(), ..LessonProgress::default() }
+    let key = format!("{}/{cost}", brief.name);
+    let answer = Answer { right: true, ..Answer::default() };
+    LessonProgress { answers: [(key, answer)].into(), ..LessonProgress::default() }
 }
 
+/// Returns the lowest cost at which the learner has passed a brief, if they have.
 pub(crate) fn best_cost(progress: &LessonProgress, brief: &Brief) -> Option<u32> {
-    let keys = progress.answers.keys().filter_map(|key| key.split_once('/'));
-    keys.filter(|(name, _)| *name == brief.name).filter_map(|(_, cost)| cost.parse().ok()).min()
+    progress
+        .answers
+        .keys()
+        .filter_map(|key| key.split_once('/'))
+        .filter(|(name, _)| *name == brief.name)
+        .filter_map(|(_, cost)| cost.parse().ok())
+        .min()
 }

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use super::attempt::Attempt;
 use super::brief::Choices;
-use super::credits::Credit;
+use super::credits::{Credit, FailingValue};
 use super::evaluation::Evaluation;
 use super::{Attack, Brief, Design, all, find, records};
 use crate::experiments::harness::trials::parallel_map;
@@ -75,7 +75,8 @@ fn removing_a_choice_shows_what_it_stopped() {
     let generous = design(brief, &["replicas=4".into(), "retries=on".into()]);
     let attempt = Attempt::new(brief, generous).finished();
     let replicas = |name: &str| brief.options[0].values.iter().position(|it| it.name == name);
-    let (cheaper, nearest) = (replicas("3"), replicas("2").map(|two| (two, 0)));
+    let (cheaper, nearest) =
+        (replicas("3"), replicas("2").map(|value| FailingValue { value, attack: 0 }));
     let credits = &attempt.credits().expect("it survives").found;
     assert_eq!(credits[0], Credit { option: 0, stops: vec![0], cheaper, nearest });
     assert_eq!(credits[1], Credit { option: 1, stops: vec![0], cheaper: None, nearest: None });

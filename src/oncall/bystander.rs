@@ -1,4 +1,8 @@
-//! Finds the healthy instances that look much worse on the dashboard than their peers.
+//! Finds *bystanders*: healthy instances that look much worse on the dashboard than their peers.
+//!
+//! The chain of services is `web`, `api` and `db`. Each has two instances, and an instance's *peer*
+//! is the other one. The debrief says why a bystander looked faulty, and this module reads the
+//! reason from the trace.
 //!
 //! Round-robin balancers in a chain can run in step, so that nearly all requests of one `web`
 //! instance end at the same `db` instance. If that is faulty, the `web` instance seems to be too.
@@ -6,6 +10,7 @@
 //! Also, a window has so few calls that one lost packet can decide an instance's p99.
 
 use std::collections::BTreeSet;
+use std::iter;
 
 use super::case::Case;
 use super::observe::probe::PROBE_TIME;
@@ -15,12 +20,13 @@ use super::{Class, Node, System};
 use crate::lab::Session;
 use crate::sim::trace::CallLeg;
 use crate::sim::{
-    CallEvent, CallFailure, DropReason, EventKind, Instant, MessageClass, Record, Span,
+    Address, CallEvent, CallFailure, DropReason, EventKind, Instant, MessageClass, Record, Span,
 };
 
-/// The difference between two percentages from which one stands out.
+/// The smallest difference between two percentages that a learner would notice.
 const GAP_MIN: u32 = 15;
-/// The calls per second from which a queue builds up at a `db` instance, whose two workers need 29 ms each.
+/// The calls per second from which a queue builds up at a `db` instance, whose two workers need
+/// 29 ms for each call.
 pub(crate) const DB_CAPACITY: u32 = 65;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,222 +35,306 @@ pub(crate) enum Symptom {
     Latency,
 }
 
+/// Why a healthy instance had its symptom.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// For it and its peer, the percentage of the traffic that went on to this troubled instance.
-    Routed(Node, [u32; 2]),
-    /// It got more calls than it can serve. These are its own and its peer's, per second.
-    Overloaded([u32; 2]),
+    /// It sent a larger percentage of its traffic to a faulty or overloaded instance than its peer.
+    Routed { to: Node, percent: u32, peer_percent: u32 },
+    /// It got more calls per second than it can serve.
+    Overloaded { rate: u32, peer_rate: u32 },
     /// A fault dropped its messages to or from this caller.
     Unreachable(Node),
-    /// Its own requests depended on this troubled instance.
+    /// Its requests depended on this faulty or overloaded instance.
     Depends(Node),
-    /// A service that it needs, of which this is an instance, had none in rotation.
+    /// It needs the service of this instance, and that service had no instance in rotation.
     LacksService(Node),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bystander {
-    /// The healthy instance, and its peer.
-    pub nodes: [Node; 2],
+    pub node: Node,
+    pub peer: Node,
     pub symptom: Symptom,
     pub reason: Reason,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Bystanders {
-    /// The earliest is first.
+    /// The instances that suffered from a fault elsewhere, with the earliest first.
     pub of_faults: Vec<Bystander>,
     /// The instances whose p99 the network's usual packet loss raised.
     pub of_packet_loss: BTreeSet<Node>,
 }
 
-/// Examines each dashboard from the learner's arrival up to `seen`.
-pub(super) fn all(case: &Case, seen: &Telemetry, session: &Session) -> Bystanders {
-    let (system, mut found) = (seen.system, Bystanders::default());
-    if system != System::Services {
-        return found;
+/// Examines each dashboard that the learner saw, from their arrival to the time of `telemetry`.
+pub(super) fn find(case: &Case, telemetry: &Telemetry, session: &Session) -> Bystanders {
+    let mut bystanders = Bystanders::default();
+    if telemetry.system != System::Services {
+        return bystanders;
     }
-    let faults = case.situation.faults.iter().filter(|it| it.kind.class() != Class::FalseAlarm);
-    let faulty: Vec<Node> = faults.flat_map(|it| it.nodes.clone()).collect();
-    for at in (case.arrival.now.0..=seen.now.0).step_by(PROBE_TIME.0 as usize).map(Instant) {
-        let dashboard = Dashboard { seen, session, faulty: &faulty, at };
-        for node in system.nodes_except(&faulty) {
-            let nodes = [node, system.peers(node)[0]];
-            let [own, peer] = nodes.map(|it| dashboard.row(it));
-            let is_new = found.of_faults.iter().all(|it| it.nodes != nodes);
-            let Some(symptom) = own.worse_than(peer).filter(|_| is_new) else { continue };
-            let has_loss =
-                symptom == Symptom::Latency && has_lost_packet(session, node, own.slowest, at);
-            match dashboard.reason(nodes, symptom) {
-                None | Some(Reason::Depends(_)) if has_loss => {
-                    found.of_packet_loss.insert(node);
-                }
-                Some(reason) => found.of_faults.push(Bystander { nodes, symptom, reason }),
-                None => {}
-            }
+
+    let faulty: Vec<Node> = case
+        .situation
+        .faults
+        .iter()
+        .filter(|fault| fault.kind.class() != Class::FalseAlarm)
+        .flat_map(|fault| fault.nodes.clone())
+        .collect();
+    // The dashboard changes after each probe or action, which takes `PROBE_TIME`.
+    let times = (case.arrival.now.0..=telemetry.now.0).step_by(PROBE_TIME.0 as usize);
+    for at in times.map(Instant) {
+        let snapshot = Snapshot { telemetry, session, faulty: &faulty, at };
+        for node in telemetry.system.nodes_except(&faulty) {
+            snapshot.examine(node, &mut bystanders);
         }
     }
-    found
+    bystanders
 }
 
-struct Dashboard<'a> {
-    seen: &'a Telemetry,
+/// The dashboard at one time, and the trace that explains it.
+struct Snapshot<'a> {
+    telemetry: &'a Telemetry,
     session: &'a Session,
     faulty: &'a [Node],
     at: Instant,
 }
 
-impl Dashboard<'_> {
-    fn row(&self, node: Node) -> Reading {
-        Reading::of(self.seen, node, self.at)
+impl Snapshot<'_> {
+    /// Adds a healthy instance to `bystanders` if it looks worse than its peer for a known reason.
+    fn examine(&self, node: Node, bystanders: &mut Bystanders) {
+        if bystanders.of_faults.iter().any(|bystander| bystander.node == node) {
+            return;
+        }
+        let peer = self.telemetry.system.peers(node)[0];
+        let stats = self.stats(node);
+        let Some(symptom) = stats.symptom_compared_to(self.stats(peer)) else { return };
+
+        let has_packet_loss = symptom == Symptom::Latency && self.has_lost_packet(node);
+        match self.reason(node, peer, symptom) {
+            // Prefer a lost packet to a mere dependency on a faulty instance, but not to a more
+            // specific reason.
+            None | Some(Reason::Depends(_)) if has_packet_loss => {
+                bystanders.of_packet_loss.insert(node);
+            }
+            Some(reason) => bystanders.of_faults.push(Bystander { node, peer, symptom, reason }),
+            None => {}
+        }
     }
 
-    fn is_overloaded(&self, node: Node) -> bool {
-        self.seen.system.has_data(node) && per_second(self.row(node).calls) >= DB_CAPACITY
+    /// Finds why `node` has its symptom. It tries, in order: its own overload, uneven routing,
+    /// dropped messages from a caller, a faulty dependency, and a service with no instance left.
+    fn reason(&self, node: Node, peer: Node, symptom: Symptom) -> Option<Reason> {
+        if self.is_overloaded(node) {
+            let rate = self.call_rate(node);
+            return Some(Reason::Overloaded { rate, peer_rate: self.call_rate(peer) });
+        }
+
+        let sources = self.sources_of_symptom(node, symptom);
+        // Blame the routing only if the peer's share is a fair comparison. It is not if the peer
+        // had no calls, or has a fault of its own.
+        let is_peer_comparable = self.stats(peer).calls > 0 && !self.faulty.contains(&peer);
+        if is_peer_comparable {
+            for &source in &sources {
+                let percent = percent_routed(self.session, node, source, self.at);
+                let peer_percent = percent_routed(self.session, peer, source, self.at);
+                if percent >= peer_percent + GAP_MIN {
+                    return Some(Reason::Routed { to: source, percent, peer_percent });
+                }
+            }
+        }
+
+        if let Some(caller) = self.unreachable_caller(node) {
+            return Some(Reason::Unreachable(caller));
+        }
+
+        let sent_at = self.sending_time(node);
+        let worst_dependency = sources
+            .into_iter()
+            .filter(|source| percent_routed(self.session, node, *source, sent_at) > 0)
+            .max_by_key(|source| self.stats(*source).error_percent);
+        match worst_dependency {
+            Some(source) => Some(Reason::Depends(source)),
+            None => self.missing_service(node).map(Reason::LacksService),
+        }
     }
 
-    /// Finds a caller whose call to `node` a fault dropped, in either direction.
-    fn lost_caller(&self, node: Node) -> Option<Node> {
-        // A call is counted when it times out, which is long after the loss.
-        window(self.session, before(self.at, self.row(node).slowest)).find_map(|record| {
-            let EventKind::Withheld { from, detail, why: DropReason::Fault(_) } = record.what
-            else {
-                return None;
-            };
-            let [caller, callee] = match detail.kind.nature {
-                MessageClass::Request => [from, record.who?],
-                MessageClass::Reply => [record.who?, from],
-                _ => return None,
-            };
-            Node::at(caller).filter(|_| callee == node.address())
-        })
+    /// Lists the faulty or overloaded instances downstream of `node` that have its symptom too.
+    fn sources_of_symptom(&self, node: Node, symptom: Symptom) -> Vec<Node> {
+        let stats = self.stats(node);
+        let downstream = self.telemetry.system.nodes().filter(|other| depth(*other) > depth(node));
+        downstream
+            .filter(|other| self.stats(*other).can_cause(symptom, stats))
+            .filter(|other| self.faulty.contains(other) || self.is_overloaded(*other))
+            .collect()
     }
 
-    /// Finds a service beyond `node` whose callers had no instance to call.
+    /// Finds a caller whose request to `node`, or the response to it, a fault dropped.
+    fn unreachable_caller(&self, node: Node) -> Option<Node> {
+        records_in_window(self.session, self.sending_time(node))
+            .filter_map(DroppedMessage::of)
+            .filter(|message| matches!(message.reason, DropReason::Fault(_)))
+            .filter(|message| message.callee == Some(node.address()))
+            .find_map(|message| Node::at(message.caller?))
+    }
+
+    /// Finds a service downstream of `node` whose callers had no instance to call.
     fn missing_service(&self, node: Node) -> Option<Node> {
-        let system = self.seen.system;
-        window(self.session, self.at).find_map(|record| match record.what {
+        records_in_window(self.session, self.at).find_map(|record| match record.what {
             EventKind::Call(CallEvent::Failed {
                 service, why: CallFailure::NoInstance, ..
-            }) => Node::at(service).filter(|it| system.depth(*it) > system.depth(node)),
+            }) => Node::at(service).filter(|instance| depth(*instance) > depth(node)),
             _ => None,
         })
     }
 
-    fn reason(&self, nodes @ [node, peer]: [Node; 2], symptom: Symptom) -> Option<Reason> {
-        let (system, own) = (self.seen.system, self.row(node));
-        if self.is_overloaded(node) {
-            return Some(Reason::Overloaded(nodes.map(|it| per_second(self.row(it).calls))));
+    /// Returns whether ordinary packet loss can explain the slowest call to `node`.
+    fn has_lost_packet(&self, node: Node) -> bool {
+        let sent_at = self.sending_time(node);
+        // Search a second window that ends one SLO later, because a response is lost only some time
+        // after its call began.
+        records_in_window(self.session, sent_at)
+            .chain(records_in_window(self.session, sent_at + SLO))
+            .any(|record| self.is_lost_packet_for(record, node))
+    }
+
+    /// Returns whether `record` is the network's loss of a message that a call to `node` needed.
+    fn is_lost_packet_for(&self, record: &Record, node: Node) -> bool {
+        let Some(message) = DroppedMessage::of(record) else { return false };
+        if !matches!(message.reason, DropReason::Network) {
+            return false;
         }
-        let sources = system.nodes().filter(|it| {
-            system.depth(*it) > system.depth(node)
-                && self.row(*it).explains(own, symptom)
-                && (self.faulty.contains(it) || self.is_overloaded(*it))
-        });
-        let shares = |source| (source, nodes.map(|it| routed(self.session, it, source, self.at)));
-        let sources: Vec<_> = sources.map(shares).collect();
-        let uneven = sources.iter().find(|(_, [own, other])| *own >= other + GAP_MIN);
-        // A peer without calls, or with a fault of its own, is no measure of the balancer.
-        if let Some(&(source, shares)) =
-            uneven.filter(|_| self.row(peer).calls > 0 && !self.faulty.contains(&peer))
-        {
-            return Some(Reason::Routed(source, shares));
+        let address = Some(node.address());
+        if message.caller == address || message.callee == address {
+            return true;
         }
-        // A call that ended in the window may have been sent before it.
-        let was_called = |it| routed(self.session, node, it, before(self.at, own.slowest)) > 0;
-        let source =
-            sources.iter().filter(|it| was_called(it.0)).max_by_key(|it| self.row(it.0).errors);
-        self.lost_caller(node)
-            .map(Reason::Unreachable)
-            .or(source.map(|it| Reason::Depends(it.0)))
-            .or_else(|| self.missing_service(node).map(Reason::LacksService))
+        let callee = message.callee.and_then(Node::at);
+        let is_downstream = callee.is_some_and(|callee| depth(callee) > depth(node));
+        is_downstream && has_passed_through(self.session, record, node)
+    }
+
+    /// Returns the snapshot's time less the duration of the slowest call to `node`. A call counts
+    /// when it ends or times out, so its messages may have been sent or lost that much earlier.
+    fn sending_time(&self, node: Node) -> Instant {
+        before(self.at, self.stats(node).slowest)
+    }
+
+    fn is_overloaded(&self, node: Node) -> bool {
+        self.telemetry.system.has_data(node) && self.call_rate(node) >= DB_CAPACITY
+    }
+
+    fn call_rate(&self, node: Node) -> u32 {
+        per_second(self.stats(node).calls)
+    }
+
+    fn stats(&self, node: Node) -> CallStats {
+        let window = tick_of(before(self.at, WINDOW))..tick_of(self.at);
+        let ticks = &self.telemetry.node(node).history[window];
+        let failed: u32 = ticks.iter().map(|tick| tick.calls.missed()).sum();
+        let calls: u32 = ticks.iter().map(|tick| tick.calls.total).sum();
+        let slowest = ticks.iter().map(|tick| tick.slowest).max().unwrap_or_default();
+        CallStats { calls, error_percent: failed * 100 / calls.max(1), slowest }
     }
 }
 
-/// An instance's row on the dashboard.
+/// The calls to an instance in the dashboard's window.
 #[derive(Clone, Copy)]
-struct Reading {
+struct CallStats {
     calls: u32,
-    /// A percentage.
-    errors: u32,
+    error_percent: u32,
     slowest: Span,
 }
 
-impl Reading {
-    fn of(seen: &Telemetry, node: Node, now: Instant) -> Reading {
-        let ticks = seen.node(node).history[tick_of(before(now, WINDOW))..tick_of(now)].iter();
-        let missed: u32 = ticks.clone().map(|it| it.calls.missed()).sum();
-        let calls: u32 = ticks.clone().map(|it| it.calls.of).sum();
-        let slowest = ticks.map(|it| it.slowest).max().unwrap_or_default();
-        Reading { calls, errors: missed * 100 / calls.max(1), slowest }
-    }
-
-    fn worse_than(self, peer: Reading) -> Option<Symptom> {
-        // The p99 of fewer than 100 calls is the slowest of them.
+impl CallStats {
+    /// Returns the way in which this instance looks clearly worse than its peer, if it does.
+    fn symptom_compared_to(self, peer: CallStats) -> Option<Symptom> {
+        if self.error_percent >= peer.error_percent + GAP_MIN {
+            return Some(Symptom::Errors);
+        }
+        // The p99 of fewer than 100 calls is the slowest of them. It stands out if it exceeds both
+        // the SLO and twice that of the peer.
         let is_slow = self.calls < 100 && self.slowest > SLO.max(Span(2 * peer.slowest.0));
-        (self.errors >= peer.errors + GAP_MIN)
-            .then_some(Symptom::Errors)
-            .or(is_slow.then_some(Symptom::Latency))
+        is_slow.then_some(Symptom::Latency)
     }
 
     /// Returns whether this instance has the symptom itself, and so can pass it on to `caller`.
-    const fn explains(self, caller: Reading, symptom: Symptom) -> bool {
+    const fn can_cause(self, symptom: Symptom, caller: CallStats) -> bool {
         match symptom {
-            Symptom::Errors => self.errors >= GAP_MIN,
+            Symptom::Errors => self.error_percent >= GAP_MIN,
+            // The slowest call here takes at least three quarters as long as the caller's.
             Symptom::Latency => self.slowest.0 * 4 >= caller.slowest.0 * 3,
         }
     }
 }
 
-/// Lists the records in the dashboard's window.
-fn window(session: &Session, now: Instant) -> impl Iterator<Item = &Record> {
-    let records = session.newest_records().skip_while(move |it| it.at > now);
-    records.take_while(move |it| it.at > before(now, WINDOW))
+/// A request or a response that was dropped, with the two parties of its call.
+struct DroppedMessage {
+    caller: Option<Address>,
+    callee: Option<Address>,
+    reason: DropReason,
 }
 
-/// Returns whether the network lost a message that a call to `node` needed, and the call would have
-/// ended in the window if it `took` that long.
-fn has_lost_packet(session: &Session, node: Node, took: Span, now: Instant) -> bool {
-    let depth = |address| Node::at(address).map(|it| System::Services.depth(it));
-    // A response is lost up to a usual latency after its call began.
-    let sent = before(now, took);
-    window(session, sent).chain(window(session, sent + SLO)).any(|record| {
-        let EventKind::Withheld { from, detail, why: DropReason::Network } = record.what else {
-            return false;
-        };
-        let [caller, callee] = match detail.kind.nature {
-            MessageClass::Request => [Some(from), record.who],
-            MessageClass::Reply => [record.who, Some(from)],
-            _ => return false,
-        };
-        let own = Some(node.address());
-        [caller, callee].contains(&own)
-            || callee.and_then(depth) > own.and_then(depth) && passed(session, record, node)
-    })
+impl DroppedMessage {
+    fn of(record: &Record) -> Option<DroppedMessage> {
+        let EventKind::Withheld { from, detail, why: reason } = record.what else { return None };
+        let sender = Some(from);
+        let receiver = record.who;
+        match detail.kind.nature {
+            MessageClass::Request => {
+                Some(DroppedMessage { caller: sender, callee: receiver, reason })
+            }
+            MessageClass::Reply => {
+                Some(DroppedMessage { caller: receiver, callee: sender, reason })
+            }
+            _ => None,
+        }
+    }
 }
 
-/// Returns which percentage of the calls to the service of `to` went to that instance, among those
-/// that were made for requests to `from` in the dashboard's window.
-fn routed(session: &Session, from: Node, to: Node, now: Instant) -> u32 {
-    let depth = |node| System::Services.depth(node);
-    let calls = window(session, now).filter_map(|record| {
-        let CallLeg::Request(callee, _) = record.what.call_leg()? else { return None };
-        let callee = Node::at(callee).filter(|it| depth(*it) == depth(to))?;
-        passed(session, record, from).then_some(callee == to)
-    });
-    let tally = Tally::count(calls);
-    tally.passed * 100 / tally.of.max(1)
+/// Returns the position of an instance's service in the chain, from 0 for `web`.
+const fn depth(node: Node) -> usize {
+    System::Services.depth(node)
 }
 
-/// Returns whether `node` handled the request that led to `record`, and not its peer.
-fn passed(session: &Session, record: &Record, node: Node) -> bool {
-    let causes = std::iter::successors(Some(record), |it| session.record(it.because.first()?.id()));
-    let mut path = causes.filter_map(|it| match it.what {
+/// Lists the records in the dashboard window that ends at `end`, newest first.
+fn records_in_window(session: &Session, end: Instant) -> impl Iterator<Item = &Record> {
+    session
+        .newest_records()
+        .skip_while(move |record| record.at > end)
+        .take_while(move |record| record.at > before(end, WINDOW))
+}
+
+/// Returns the percentage of the traffic through `from` that reached `to` rather than its peer, in
+/// the window that ends at `end`.
+fn percent_routed(session: &Session, from: Node, to: Node, end: Instant) -> u32 {
+    let mut calls = Tally::default();
+    for record in records_in_window(session, end) {
+        if let Some(CallLeg::Request(callee, _)) = record.what.call_leg()
+            && let Some(callee) = Node::at(callee)
+            && depth(callee) == depth(to)
+            && has_passed_through(session, record, from)
+        {
+            calls.add(callee == to);
+        }
+    }
+    calls.passed * 100 / calls.total.max(1)
+}
+
+/// Returns whether `node`, and not its peer, handled the request that led to `record`.
+fn has_passed_through(session: &Session, record: &Record, node: Node) -> bool {
+    // Follow the chain of causes backwards, to the first delivery to an instance of the same
+    // service as `node`.
+    let causes =
+        iter::successors(Some(record), |effect| session.record(effect.because.first()?.id()));
+    let handler = causes.filter_map(request_receiver).find(|other| depth(*other) == depth(node));
+    handler == Some(node)
+}
+
+/// Returns the receiving instance if `record` is the delivery of a request.
+fn request_receiver(record: &Record) -> Option<Node> {
+    match record.what {
         EventKind::Delivered { detail, .. } if detail.kind.nature == MessageClass::Request => {
-            Node::at(it.who?)
+            Node::at(record.who?)
         }
         _ => None,
-    });
-    path.find(|it| System::Services.depth(*it) == System::Services.depth(node)) == Some(node)
+    }
 }

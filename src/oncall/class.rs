@@ -44,6 +44,7 @@ impl Class {
         Class::ALL.into_iter().find(|class| class.id() == id)
     }
 
+    /// Returns the class's entry in the fault taxonomy. A false alarm has none.
     fn entry(self) -> Option<&'static faults::Class> {
         faults::FAULTS.into_iter().find(|entry| entry.digit == self.digit())
     }

@@ -1,10 +1,9 @@
-//! The cases that the course uses: practice after a lesson, and the exam.
+//! The on-call cases that the course uses: the guided case, practice after a lesson, and the exam.
 
 use super::Class;
 use super::case::number::{CaseNumber, Level, NUMBER_MAX};
 use super::history::PICKED_MAX;
 use crate::lessons::LESSONS;
-use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 
 /// The steps of the exam that are cases, each with its level.
@@ -17,27 +16,39 @@ const EXAM_STEPS: [(&str, Level); 6] = [
     ("case-6", Level::Two),
 ];
 
-/// Returns the case for a step of the guided exercise. It is a partition in the store, which takes
-/// another probe than the gray failure of lesson 9.
+/// The guided case is a partition in the store, which needs a different probe from the gray failure
+/// of lesson 9.
+const GUIDED_CASE: u32 = 19;
+
+/// Returns the case for a step of the guided exercise, if that step is a case.
 pub(crate) fn guided_case(step: &str) -> Option<CaseNumber> {
-    CaseNumber::new(19).filter(|_| step == "case")
+    if step == "case" { CaseNumber::new(GUIDED_CASE) } else { None }
 }
 
 /// Lists the classes that the course has taught by the end of `lesson`.
 pub(crate) fn classes_taught(lesson: &str) -> Vec<Class> {
-    let place = |name: &str| LESSONS.iter().position(|(known, _)| *known == name);
-    Class::ALL.into_iter().filter(|class| place(class.lesson()) <= place(lesson)).collect()
+    let position = |name: &str| LESSONS.iter().position(|(known, _)| *known == name);
+    Class::ALL.into_iter().filter(|class| position(class.lesson()) <= position(lesson)).collect()
 }
 
 /// Returns the case for a step of the exam. The cases of one attempt differ in their classes, and
 /// have higher numbers than practice ever picks.
 pub(crate) fn exam_case(attempt: u32, step: &str) -> Option<CaseNumber> {
     let index = EXAM_STEPS.iter().position(|(name, _)| *name == step)?;
+    let (_, level) = EXAM_STEPS[index];
     let random = |purpose: u64| mix(mix(attempt.into()) ^ purpose);
-    let mut classes = Class::ALL.to_vec();
-    classes.order_by_key(|class| random(*class as u64));
-    let first = PICKED_MAX as u32 + 1;
-    let start = first + (random(u64::MAX) % u64::from((NUMBER_MAX - first) / 2)) as u32;
+
+    // Shuffle the classes in the same way for every step of an attempt, so each step gets another.
+    let mut shuffled_classes = Class::ALL.to_vec();
+    shuffled_classes.sort_by_key(|class| random(*class as u64));
+    let class = shuffled_classes[index];
+
+    // Search upwards from a random number in the lower half of the exam's range, which leaves room
+    // to find a match. No class uses `u64::MAX` as its purpose, so the start is independent of the
+    // shuffle.
+    let lowest = PICKED_MAX as u32 + 1;
+    let half_range = u64::from((NUMBER_MAX - lowest) / 2);
+    let start = lowest + (random(u64::MAX) % half_range) as u32;
     let mut numbers = (start..).map_while(CaseNumber::new);
-    numbers.find(|it| it.level() == EXAM_STEPS[index].1 && it.class() == classes[index])
+    numbers.find(|number| number.level() == level && number.class() == class)
 }

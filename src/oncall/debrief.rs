@@ -1,105 +1,98 @@
 //! The debrief of a case: the marks, and reruns that show what else could have happened.
+//!
+//! The debrief compares several *responses*, such as waiting, the runbook, a plain restart and the
+//! learner's own actions. It reruns each with the real faults, and with each *twin*: a different
+//! fault that looks the same on the dashboard. A response is marked by its mean outcome, because
+//! the learner could not know which of those faults was real.
+//!
+//! The reruns take a while, so [`Debrief::step`] does one at a time.
 
 use super::bystander::{self, Bystanders};
-use super::case::fault::Kind;
 use super::case::situation::Situation;
-use super::case::{Answer, Case};
+use super::case::{Answer, Case, Twin};
 use super::follow_up::{self, FollowUp};
-use super::investigation::Investigation;
+use super::investigation::{Dashboard, Investigation};
 use super::marks::{Mark, Marked};
-use super::mitigation::{Action, Plan, completed_at};
+use super::mitigation::{Action, Plan, TimedAction, completed_at};
 use super::observe::probe::PROBE_TIME;
 use super::observe::telemetry::Telemetry;
-use super::response::{self, Flaw, Yardsticks};
-use super::runbook::{self, Step};
+use super::response::{self, Baselines, Flaw};
+use super::runbook::{self, Step, Strategy};
 use super::schedule;
 use super::scoring::Outcome;
 use crate::lab::Session;
 use crate::sim::{Instant, Span};
 
-/// The simulated time that the lab's copy of the run advances in one step.
+/// The index of the response that does nothing.
+pub(crate) const WAITING: usize = 0;
+/// The index of the situation that has the real faults.
+const REAL: usize = 0;
+/// The simulated time by which one step advances a lab session.
 const SESSION_STEP: Span = Span::secs(5);
-
-/// The plans, compared over the faults that the learner could not tell apart.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Comparison {
-    /// Waiting comes first.
-    pub outcomes: Vec<Outcome>,
-    /// The index of the recommended response's outcome.
-    pub best: usize,
-    pub recommended: Vec<Step>,
-    /// The flaws of each outcome.
-    pub flaws: Vec<Vec<Flaw>>,
-    /// The index of the learner's outcome, if anybody played.
-    pub own: Option<usize>,
-}
-
-impl Comparison {
-    pub fn own_flaws(&self) -> Option<&[Flaw]> {
-        self.own.map(|own| &self.flaws[own][..])
-    }
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Debrief {
     pub case: Case,
     /// For each fault, the learner's diagnosis. Empty if nobody played.
     pub marks: Vec<Marked>,
-    /// The dashboard at the moment of decision.
+    /// The dashboard at the moment of decision, which is just before the learner's first action.
     pub telemetry: Telemetry,
     /// The same run in the lab, at the moment of decision.
     pub session: Session,
-    /// The run with the learner's actions, if there were any, and the time at which they have worked.
-    played: Option<(Session, Instant)>,
+    /// The run with the learner's actions, if there were any.
+    played: Option<PlayedRun>,
     /// Empty until the debrief is complete.
     pub comparison: Comparison,
     /// The real situation, and then one for each twin.
     situations: Vec<Situation>,
     /// The twins that still looked the same when the learner ended the case.
-    twins_left: Vec<(usize, Kind)>,
-    /// The candidates, and then the learner's response unless it is one of them. Each has a plan
-    /// for each situation, because a step may depend on the effect of an earlier one.
-    plans: Vec<Vec<Plan>>,
-    candidates: usize,
-    own: Option<usize>,
-    /// For each plan in turn, its outcome with each situation.
+    twins_left: Vec<Twin>,
+    /// The standard responses, and then the learner's unless it is one of them.
+    responses: Vec<Response>,
+    /// The number of standard responses, which are those that every debrief of this case compares.
+    standard_count: usize,
+    /// The index of the learner's response, if anybody played.
+    learner: Option<usize>,
+    /// For each response in turn, its outcome in each situation. The outcome of response `r` in
+    /// situation `s` is at `r * situations.len() + s`.
     reruns: Vec<Outcome>,
 }
 
+/// The responses, compared over the faults that the learner could not tell apart.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Comparison {
+    /// The mean outcome of each response.
+    pub outcomes: Vec<Outcome>,
+    /// The index of the recommended response.
+    pub best: usize,
+    pub recommended: Vec<Step>,
+    /// The flaws of each response, from the worst.
+    pub flaws: Vec<Vec<Flaw>>,
+    /// The index of the learner's response, if anybody played.
+    pub learner: Option<usize>,
+}
+
+/// The number of reruns that are done, and of all reruns.
+#[derive(Clone, Copy)]
+pub(crate) struct Progress {
+    pub done: usize,
+    pub total: usize,
+}
+
+#[derive(Clone, Debug)]
+struct Response {
+    /// One plan for each situation, because a step may wait for the effect of an earlier one.
+    plans: Vec<Plan>,
+}
+
+#[derive(Clone, Debug)]
+struct PlayedRun {
+    session: Session,
+    /// The time by which the learner's actions have shown their effect.
+    end: Instant,
+}
+
 impl Debrief {
-    /// Marks the diagnoses. Call [`Debrief::step`] until the reruns are done.
-    pub fn begin(investigation: &Investigation) -> Debrief {
-        let (case, done) = (investigation.case.clone(), &investigation.dashboard);
-        let twins =
-            case.twins().into_iter().map(|(index, kind)| case.situation.with_twin(index, kind));
-        let situations: Vec<Situation> =
-            [case.situation.clone()].into_iter().chain(twins).collect();
-        let mut plans = candidates(&case, &situations);
-        let candidates = plans.len();
-        let plan = done.is_diagnosed().then_some(&done.actions);
-        let custom = plan.filter(|own| plans.iter().all(|it| it[0] != **own));
-        plans.extend(custom.map(|own| vec![own.clone(); situations.len()]));
-        let played = completed_at(&done.actions).map(|at| {
-            let scenario = schedule::scenario(&case.situation, &done.actions);
-            (Session::new(scenario, case.situation.seed), done.telemetry.now.max(at + PROBE_TIME))
-        });
-        Debrief {
-            marks: investigation.marks(),
-            telemetry: investigation.decision().telemetry(),
-            session: Session::new(case.situation.scenario(), case.situation.seed),
-            comparison: Comparison::default(),
-
-            twins_left: case.twins_left(&done.actions, done.telemetry.now),
-            own: plans.iter().position(|it| it.first() == plan),
-            reruns: Vec::new(),
-            played,
-            situations,
-            plans,
-            candidates,
-            case,
-        }
-    }
-
     /// Returns the complete debrief.
     pub fn of(investigation: &Investigation) -> Debrief {
         let mut debrief = Debrief::begin(investigation);
@@ -109,121 +102,259 @@ impl Debrief {
         debrief
     }
 
+    /// Marks the diagnoses. Call [`Debrief::step`] until the reruns are done.
+    pub fn begin(investigation: &Investigation) -> Debrief {
+        let case = investigation.case.clone();
+        let dashboard = &investigation.dashboard;
+        let mut situations = vec![case.situation.clone()];
+        for twin in case.twins() {
+            situations.push(case.situation.with_twin(twin.fault, twin.kind));
+        }
+
+        let mut responses = standard_responses(&case, &situations);
+        let standard_count = responses.len();
+        let mut learner = None;
+        if dashboard.is_diagnosed() {
+            let response = Response::fixed(dashboard.actions.clone(), &situations);
+            learner = Some(insert_distinct(&mut responses, response));
+        }
+
+        Debrief {
+            marks: investigation.marks(),
+            telemetry: investigation.run_at_decision().telemetry(),
+            session: Session::new(case.situation.scenario(), case.situation.seed),
+            played: PlayedRun::new(&case.situation, dashboard),
+            comparison: Comparison::default(),
+            twins_left: case.twins_left(&dashboard.actions, dashboard.telemetry.now),
+            reruns: Vec::new(),
+            situations,
+            responses,
+            standard_count,
+            learner,
+            case,
+        }
+    }
+
+    /// Does the next piece of work. It first advances the lab's sessions, then does the reruns, and
+    /// finally compares them.
+    pub fn step(&mut self) {
+        if self.session.clock() < self.telemetry.now {
+            step_session(&mut self.session, self.telemetry.now);
+        } else if let Some(played) = &mut self.played
+            && played.session.clock() < played.end
+        {
+            step_session(&mut played.session, played.end);
+        } else if self.reruns.len() < self.progress().total {
+            self.rerun_next();
+        } else {
+            self.comparison = self.most_favourable_comparison();
+        }
+    }
+
+    fn rerun_next(&mut self) {
+        let response = self.reruns.len() / self.situations.len();
+        let situation = self.reruns.len() % self.situations.len();
+        let plan = self.responses[response].plans[situation].clone();
+        self.reruns.push(Outcome::of(&self.case, &self.situations[situation], plan));
+    }
+
+    /// Compares the responses twice, and returns the comparison that gives the learner the better
+    /// mark. One covers every twin, as all were possible when the learner first acted. The other
+    /// covers the twins that were left when the learner ended the case.
+    fn most_favourable_comparison(&self) -> Comparison {
+        let at_start = self.compare(&self.case.twins());
+        let at_end = self.compare(&self.twins_left);
+        if at_start.has_better_mark_than(&at_end) { at_start } else { at_end }
+    }
+
+    /// Compares the responses over the real faults and `twins`.
+    fn compare(&self, twins: &[Twin]) -> Comparison {
+        let possible = self.situation_indices(twins);
+        let situations: Vec<&Situation> =
+            possible.iter().map(|index| &self.situations[*index]).collect();
+        let mut outcomes = Vec::new();
+        for reruns in self.reruns.chunks(self.situations.len()) {
+            let reruns: Vec<&Outcome> = possible.iter().map(|index| &reruns[*index]).collect();
+            outcomes.push(Outcome::mean(&reruns));
+        }
+
+        let recommended = runbook::for_all_faults(&self.case.situation, self.best_strategy());
+        let best = self.index_of(&recommended);
+        let baselines = Baselines {
+            waiting: &outcomes[WAITING],
+            best: &outcomes[best],
+            repair_only: &outcomes[self.index_of_strategy(Strategy::RepairOnly)],
+        };
+        // A response that has no flaw on average is unlucky if waiting does clearly better with the
+        // real faults.
+        let mut flaws = Vec::new();
+        for (index, outcome) in outcomes.iter().enumerate() {
+            let found = response::flaws(&situations, outcome, &baselines);
+            let is_unlucky =
+                found.is_empty() && self.real_outcome(index).harms_more(self.real_outcome(WAITING));
+            flaws.push(if is_unlucky { vec![Flaw::Unlucky] } else { found });
+        }
+        Comparison { learner: self.learner, best, recommended, flaws, outcomes }
+    }
+
+    /// Returns the indices of the real situation and of those with one of `twins`.
+    fn situation_indices(&self, twins: &[Twin]) -> Vec<usize> {
+        let mut indices = vec![REAL];
+        for (index, twin) in (1..).zip(self.case.twins()) {
+            if twins.contains(&twin) {
+                indices.push(index);
+            }
+        }
+        indices
+    }
+
+    /// Recommends stopping the harm before the repair, such as by shedding load, unless the rerun
+    /// with the real faults shows that the repair alone does clearly better.
+    fn best_strategy(&self) -> Strategy {
+        let stop_harm_first = self.real_outcome(self.index_of_strategy(Strategy::StopHarmFirst));
+        let repair_only = self.real_outcome(self.index_of_strategy(Strategy::RepairOnly));
+        if stop_harm_first.harms_more(repair_only) {
+            Strategy::RepairOnly
+        } else {
+            Strategy::StopHarmFirst
+        }
+    }
+
+    fn index_of_strategy(&self, strategy: Strategy) -> usize {
+        self.index_of(&runbook::for_all_faults(&self.case.situation, strategy))
+    }
+
+    /// Returns the index of the response that follows `steps`.
+    fn index_of(&self, steps: &[Step]) -> usize {
+        let plan = runbook::plan(&self.case.situation, steps, self.case.solved_at());
+        self.responses.iter().position(|response| response.plans[REAL] == plan).unwrap_or(WAITING)
+    }
+
     pub const fn is_complete(&self) -> bool {
         !self.comparison.outcomes.is_empty()
     }
 
-    /// Returns the number of reruns done, and of all reruns.
-    pub const fn progress(&self) -> (usize, usize) {
-        (self.reruns.len(), self.plans.len() * self.situations.len())
-    }
-
-    pub fn step(&mut self) {
-        let (done, count) = (self.reruns.len(), self.situations.len());
-        let played = self.played.as_mut().map(|(session, end)| (session, *end));
-        let sessions = [Some((&mut self.session, self.telemetry.now)), played];
-        let behind = sessions.into_iter().flatten().find(|(session, end)| session.clock() < *end);
-        if let Some((session, end)) = behind {
-            session.advance_to((session.clock() + SESSION_STEP).min(end), u64::MAX);
-        } else if let Some(plans) = self.plans.get(done / count) {
-            let (situation, plan) = (&self.situations[done % count], plans[done % count].clone());
-            self.reruns.push(Outcome::of(&self.case, situation, plan));
-        } else {
-            // A first action is chosen with every twin possible, and stopping with those that are
-            // left. The response is sound if it is so by either measure.
-            let both = [self.compare(&self.case.twins()), self.compare(&self.twins_left)];
-            let merit = |it: &Comparison| {
-                it.own_flaws().map(|flaws| (flaws.is_empty(), flaws.first().copied()))
-            };
-            self.comparison = both.into_iter().max_by_key(merit).unwrap_or_default();
-        }
-    }
-
-    fn compare(&self, twins: &[(usize, Kind)]) -> Comparison {
-        let all = self.case.twins();
-        let chosen =
-            || (0..self.situations.len()).filter(|it| *it == 0 || twins.contains(&all[it - 1]));
-        let mean =
-            |reruns: &[Outcome]| Outcome::mean(&chosen().map(|it| &reruns[it]).collect::<Vec<_>>());
-        let outcomes: Vec<Outcome> = self.reruns.chunks(self.situations.len()).map(mean).collect();
-        let [full, plain] = runbooks(&self.case.situation).map(|steps| {
-            let plan = runbook::plan(&self.case.situation, &steps, self.case.solved_at());
-            (self.plans.iter().position(|it| it[0] == plan).unwrap_or(0), steps)
-        });
-        // Stopping the harm is recommended only if the real rerun shows that it does no harm itself.
-        let (best, recommended) =
-            if self.real(full.0).harms_more(self.real(plain.0)) { plain.clone() } else { full };
-        let situations: Vec<&Situation> = chosen().map(|it| &self.situations[it]).collect();
-        let others =
-            Yardsticks { wait: &outcomes[0], best: &outcomes[best], plain: &outcomes[plain.0] };
-        let mark = |own: usize| {
-            let mut flaws = response::flaws(&situations, &outcomes[own], &others);
-            let is_unlucky = flaws.is_empty() && self.real(own).harms_more(self.real(0));
-            flaws.extend(is_unlucky.then_some(Flaw::Unlucky));
-            flaws
-        };
-        let flaws = (0..outcomes.len()).map(mark).collect();
-        Comparison { own: self.own, best, recommended, flaws, outcomes }
+    pub const fn progress(&self) -> Progress {
+        Progress { done: self.reruns.len(), total: self.responses.len() * self.situations.len() }
     }
 
     /// Returns the run with the learner's actions, unless there were none.
     pub fn played(&self) -> Option<&Session> {
-        self.played.as_ref().map(|(session, _)| session)
+        self.played.as_ref().map(|played| &played.session)
     }
 
     /// Lists the healthy instances that looked faulty before the learner acted.
     pub fn bystanders(&self) -> Bystanders {
-        bystander::all(&self.case, &self.telemetry, &self.session)
+        bystander::find(&self.case, &self.telemetry, &self.session)
     }
 
     /// Lists what the learner's response leaves open or, if nobody played, the recommended one.
     pub fn follow_ups(&self) -> Vec<FollowUp> {
-        follow_up::of(&self.case.situation, self.real(self.own.unwrap_or(self.comparison.best)))
+        let response = self.learner.unwrap_or(self.comparison.best);
+        follow_up::of(&self.case.situation, self.real_outcome(response))
     }
 
-    /// Returns the outcome of the plan at `index` with the real faults.
-    pub fn real(&self, index: usize) -> &Outcome {
+    /// Returns the outcome of the response at `index` with the real faults.
+    pub fn real_outcome(&self, index: usize) -> &Outcome {
         &self.reruns[index * self.situations.len()]
     }
 
-    /// Returns whether the plan at `index` is the learner's alone, and not a candidate.
+    /// Returns whether the response at `index` is the learner's, and none of the standard ones.
     pub const fn is_custom(&self, index: usize) -> bool {
-        index >= self.candidates
+        index >= self.standard_count
     }
 
     pub fn is_right(&self) -> bool {
-        self.marks.iter().all(|it| it.mark == Mark::Right)
+        self.marks.iter().all(|marked| marked.mark == Mark::Right)
     }
 }
 
-/// Returns the steps for all faults, with and without those that only stop the harm.
-fn runbooks(situation: &Situation) -> [Vec<Step>; 2] {
-    let faults: Vec<usize> = (0..situation.faults.len()).collect();
-    [true, false].map(|stops_harm| runbook::steps(situation, &faults, stops_harm))
-}
-
-/// Lists the responses that the debrief compares, with waiting first, each as a plan for each of
-/// `situations`. They begin when the reference procedure has its diagnosis.
-fn candidates(case: &Case, situations: &[Situation]) -> Vec<Vec<Plan>> {
-    let (situation, start) = (&case.situation, case.solved_at());
-    let mut runbooks = [vec![Vec::new()], runbooks(situation).into()].concat();
-    let mut actions = Vec::new();
-    if let [Answer { suspect, .. }] = case.answers[..] {
-        actions.extend([Action::Restart, Action::Remove, Action::Replace].map(|it| it(suspect)));
-    } else {
-        runbooks.extend([0, 1].map(|fault| runbook::steps(situation, &[fault], false)));
+impl Comparison {
+    pub fn learner_flaws(&self) -> Option<&[Flaw]> {
+        self.learner.map(|index| &self.flaws[index][..])
     }
-    actions.extend(situation.deploy.is_some().then_some(Action::RollBack));
-    actions.extend([Action::Escalate, Action::Shed]);
-    let plans_of = |steps: &Vec<Step>| -> Vec<Plan> {
-        situations.iter().map(|it| runbook::plan(it, steps, start)).collect()
-    };
-    let single = actions.into_iter().map(|action| vec![vec![(start, action)]; situations.len()]);
-    let mut distinct: Vec<Vec<Plan>> = Vec::new();
-    for plans in runbooks.iter().map(plans_of).chain(single) {
-        if distinct.iter().all(|it| it[0] != plans[0]) {
-            distinct.push(plans);
+
+    fn worst_learner_flaw(&self) -> Option<Flaw> {
+        self.learner_flaws()?.first().copied()
+    }
+
+    fn has_better_mark_than(&self, other: &Comparison) -> bool {
+        match (self.worst_learner_flaw(), other.worst_learner_flaw()) {
+            (_, None) => false,
+            (None, Some(_)) => true,
+            // A milder flaw sorts later.
+            (Some(flaw), Some(other_flaw)) => flaw > other_flaw,
         }
     }
-    distinct
+}
+
+impl Response {
+    /// Returns a response that has the same plan in every situation.
+    fn fixed(plan: Plan, situations: &[Situation]) -> Response {
+        Response { plans: vec![plan; situations.len()] }
+    }
+}
+
+impl PlayedRun {
+    /// Returns `None` if the learner took no action.
+    fn new(situation: &Situation, dashboard: &Dashboard) -> Option<PlayedRun> {
+        let completed_at = completed_at(&dashboard.actions)?;
+        let scenario = schedule::scenario(situation, &dashboard.actions);
+        Some(PlayedRun {
+            session: Session::new(scenario, situation.seed),
+            end: dashboard.telemetry.now.max(completed_at + PROBE_TIME),
+        })
+    }
+}
+
+/// Advances a lab session by one step towards `end`, with no limit on the number of events.
+fn step_session(session: &mut Session, end: Instant) {
+    session.advance_to((session.clock() + SESSION_STEP).min(end), u64::MAX);
+}
+
+/// Lists the responses that every debrief compares, with waiting first. They begin when the
+/// reference procedure, which plays the part of an ideal operator, has its diagnosis.
+fn standard_responses(case: &Case, situations: &[Situation]) -> Vec<Response> {
+    let real = &case.situation;
+    let mut runbooks = vec![
+        runbook::for_all_faults(real, Strategy::StopHarmFirst),
+        runbook::for_all_faults(real, Strategy::RepairOnly),
+    ];
+    let mut single_actions = Vec::new();
+    if let [Answer { suspect: node, .. }] = case.answers[..] {
+        single_actions.extend([Action::Restart(node), Action::Remove(node), Action::Replace(node)]);
+    } else {
+        // The case has two faults. Show the result of repairing only one.
+        for fault in [0, 1] {
+            runbooks.push(runbook::for_faults(real, &[fault], Strategy::RepairOnly));
+        }
+    }
+    if real.deploy.is_some() {
+        single_actions.push(Action::RollBack);
+    }
+    single_actions.extend([Action::Escalate, Action::Shed]);
+
+    let start = case.solved_at();
+    let mut responses = vec![Response::fixed(Plan::new(), situations)];
+    for steps in &runbooks {
+        let plans = situations.iter().map(|situation| runbook::plan(situation, steps, start));
+        insert_distinct(&mut responses, Response { plans: plans.collect() });
+    }
+    for action in single_actions {
+        insert_distinct(
+            &mut responses,
+            Response::fixed(vec![TimedAction { at: start, action }], situations),
+        );
+    }
+    responses
+}
+
+/// Appends `new`, unless a response has the same plan for the real faults. Returns the index of
+/// the response with that plan.
+fn insert_distinct(responses: &mut Vec<Response>, new: Response) -> usize {
+    if let Some(index) = responses.iter().position(|old| old.plans[REAL] == new.plans[REAL]) {
+        return index;
+    }
+    responses.push(new);
+    responses.len() - 1
 }

@@ -1,7 +1,9 @@
-//! Observations about a node, and the classes that each one rules out.
+//! The evidence in a case: observations about a node, and the failure classes that each rules out.
+//!
+//! The debrief shows it to explain why one diagnosis is right and the others are not.
 
 use super::diagnosis::{Finding, LOSSES_MIN, MISSES_MIN};
-use super::observe::probe::{Comparison, Links, Pings, Responses};
+use super::observe::probe::{Comparison, PeerPings, Pings, Responses};
 use super::observe::run::Run;
 use super::observe::telemetry::{Tally, Telemetry};
 use super::system::USUAL_RATE;
@@ -16,8 +18,8 @@ pub(super) const SLOW_FSYNC: Span = Span::millis(50);
 /// Runs probes, and gives no other access to the run.
 pub(crate) trait Prober {
     fn ping(&self, node: Node) -> Pings;
-    fn peers(&self, node: Node) -> Links;
-    fn requests(&self, node: Node) -> Responses;
+    fn ping_from_peers(&self, node: Node) -> Vec<PeerPings>;
+    fn send_requests(&self, node: Node) -> Responses;
     fn compare(&self) -> Comparison;
 }
 
@@ -26,12 +28,12 @@ impl Prober for Run {
         Run::ping(self, node)
     }
 
-    fn peers(&self, node: Node) -> Links {
-        self.ping_from_peers(node)
+    fn ping_from_peers(&self, node: Node) -> Vec<PeerPings> {
+        Run::ping_from_peers(self, node)
     }
 
-    fn requests(&self, node: Node) -> Responses {
-        self.request(node)
+    fn send_requests(&self, node: Node) -> Responses {
+        Run::send_requests(self, node)
     }
 
     fn compare(&self) -> Comparison {
@@ -72,7 +74,7 @@ pub(crate) enum Clue {
         rate: u32,
     },
     /// The node fails health checks, but answers the operator's pings.
-    OnlyMonitor {
+    FailsOnlyChecks {
         node: Node,
         checks: Tally,
         pings: Pings,
@@ -82,10 +84,10 @@ pub(crate) enum Clue {
         nodes: Vec<Node>,
         zone: Option<&'static str>,
     },
-    /// The node and the running nodes `far` cannot reach each other.
-    CutOff {
+    /// The node and the running nodes in `other_side` cannot reach each other.
+    Partitioned {
         node: Node,
-        far: Vec<Node>,
+        other_side: Vec<Node>,
     },
     ReplicasDiffer {
         node: Node,
@@ -114,7 +116,8 @@ pub(crate) enum Clue {
         node: Node,
         pings: Tally,
     },
-    Prompt {
+    /// Pings and requests are fast. These are their median latencies.
+    Fast {
         node: Node,
         ping: Span,
         request: Option<Span>,
@@ -133,6 +136,7 @@ pub(crate) enum Clue {
     },
 }
 
+/// An observation, and the classes that it rules out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Exclusion {
     pub clue: Clue,
@@ -143,20 +147,24 @@ pub(crate) struct Exclusion {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Examination {
     node: Node,
-    pub pings: Pings,
-    links: Links,
+    pings: Pings,
+    peer_pings: Vec<PeerPings>,
     responses: Responses,
 }
 
 impl Examination {
     pub fn of(node: Node, prober: &dyn Prober) -> Examination {
-        let (pings, links) = (prober.ping(node), prober.peers(node));
-        Examination { node, pings, links, responses: prober.requests(node) }
+        Examination {
+            node,
+            pings: prober.ping(node),
+            peer_pings: prober.ping_from_peers(node),
+            responses: prober.send_requests(node),
+        }
     }
 
     /// Returns whether the node looks healthy to anything that only pings it.
-    pub fn passes_for_healthy(&self, seen: &Telemetry) -> bool {
-        seen.node(self.node).checks.missed() < MISSES_MIN
+    pub fn looks_healthy(&self, telemetry: &Telemetry) -> bool {
+        telemetry.node(self.node).checks.missed() < MISSES_MIN
             && self.pings.median.is_some_and(|median| median <= FAST_MAX)
     }
 
@@ -164,42 +172,104 @@ impl Examination {
     pub fn exclusions(
         &self,
         finding: &Finding,
-        seen: &Telemetry,
+        telemetry: &Telemetry,
         prober: &dyn Prober,
     ) -> Vec<Exclusion> {
-        let (node, pings, metrics) = (self.node, self.pings, seen.node(self.node));
-        let mut all = Vec::new();
-        let mut add = |holds: bool, clue, classes: &[Class]| {
-            all.extend(holds.then(|| Exclusion { clue, classes: classes.to_vec() }));
-        };
-        let is_running = pings.median.is_some() && metrics.restarts.is_empty();
-        add(is_running, Clue::Running { node }, &[Class::CrashStop, Class::CrashRecovery]);
-
-        let links = || self.links.iter().filter_map(|(_, pings)| *pings);
-        let (passed, of) = (links().map(|it| it.passed).sum(), links().map(|it| it.of).sum());
-        let is_lossy = links().chain([pings.answered]).any(|it| it.missed() >= LOSSES_MIN);
-        let classes = &[Class::Partition, Class::Omission][..if is_lossy { 1 } else { 2 }];
-        let is_reachable = of > 0 && links().all(|it| it.passed > 0);
-        add(is_reachable, Clue::Reachable { node, pings: Tally { passed, of } }, classes);
-
-        let (request, fsync) = (self.responses.median, metrics.vitals.and_then(|it| it.fsync));
-        if let Some(ping) = pings.median.filter(|ping| *ping <= FAST_MAX) {
-            let is_prompt = request <= Some(FAST_MAX) && fsync <= Some(SLOW_FSYNC);
-            let is_answering = self.responses.timed_out < pings.answered.of;
-            add(is_prompt && is_answering, Clue::Prompt { node, ping, request }, &[Class::Timing]);
-        }
-        let checks = metrics.checks;
-        add(checks.missed() >= MISSES_MIN, Clue::FailsChecks { node, checks }, &[Class::Gray]);
-        if seen.system == System::Store {
-            let compared = prober.compare();
-            let agree = compared.differing.is_empty() && !compared.unreachable.contains(&node);
-            add(agree, Clue::ReplicasAgree, &[Class::Byzantine]);
-        }
-        let is_alone = finding.nodes.len() == 1
-            && (Class::CrashStop..Class::Correlated).contains(&finding.class);
-        add(is_alone, Clue::Alone { node }, &[Class::Correlated]);
-        let rate = seen.request_rate();
-        add(rate * 2 <= USUAL_RATE * 3, Clue::NormalLoad { rate }, &[Class::Overload]);
-        all
+        let exclusions = [
+            self.rule_out_crash(telemetry),
+            self.rule_out_lost_messages(),
+            self.rule_out_timing(telemetry),
+            self.rule_out_gray(telemetry),
+            self.rule_out_byzantine(telemetry, prober),
+            self.rule_out_correlated(finding),
+            rule_out_overload(telemetry),
+        ];
+        exclusions.into_iter().flatten().collect()
     }
+
+    fn rule_out_crash(&self, telemetry: &Telemetry) -> Option<Exclusion> {
+        let has_restarted = !telemetry.node(self.node).restarts.is_empty();
+        if self.pings.median.is_none() || has_restarted {
+            return None;
+        }
+        let classes = vec![Class::CrashStop, Class::CrashRecovery];
+        Some(Exclusion { clue: Clue::Running { node: self.node }, classes })
+    }
+
+    /// Rules out a partition if every peer that could be asked reaches the node. Also rules out
+    /// omission if no link lost more pings than background loss explains.
+    fn rule_out_lost_messages(&self) -> Option<Exclusion> {
+        let links: Vec<Tally> = self.peer_pings.iter().filter_map(|link| link.answered).collect();
+        let pings = Tally {
+            passed: links.iter().map(|link| link.passed).sum(),
+            total: links.iter().map(|link| link.total).sum(),
+        };
+        if pings.total == 0 || links.iter().any(|link| link.passed == 0) {
+            return None;
+        }
+
+        let mut classes = vec![Class::Partition];
+        let is_lossy = self.pings.answered.missed() >= LOSSES_MIN
+            || links.iter().any(|link| link.missed() >= LOSSES_MIN);
+        if !is_lossy {
+            classes.push(Class::Omission);
+        }
+        Some(Exclusion { clue: Clue::Reachable { node: self.node, pings }, classes })
+    }
+
+    /// Rules out a timing failure if pings, requests and the disk are all fast.
+    fn rule_out_timing(&self, telemetry: &Telemetry) -> Option<Exclusion> {
+        let ping = self.pings.median?;
+        let request = self.responses.median;
+        let is_slow = ping > FAST_MAX
+            || request.is_some_and(|median| median > FAST_MAX)
+            || telemetry.node(self.node).fsync().is_some_and(|median| median > SLOW_FSYNC);
+        // Requests that all time out have no median, but may be very slow. A probe sends as many
+        // requests as pings.
+        let do_all_requests_time_out = self.responses.timed_out >= self.pings.answered.total;
+        if is_slow || do_all_requests_time_out {
+            return None;
+        }
+        let clue = Clue::Fast { node: self.node, ping, request };
+        Some(Exclusion { clue, classes: vec![Class::Timing] })
+    }
+
+    /// Rules out a gray failure if the node fails health checks, since a gray node passes them.
+    fn rule_out_gray(&self, telemetry: &Telemetry) -> Option<Exclusion> {
+        let checks = telemetry.node(self.node).checks;
+        if checks.missed() < MISSES_MIN {
+            return None;
+        }
+        let clue = Clue::FailsChecks { node: self.node, checks };
+        Some(Exclusion { clue, classes: vec![Class::Gray] })
+    }
+
+    fn rule_out_byzantine(&self, telemetry: &Telemetry, prober: &dyn Prober) -> Option<Exclusion> {
+        if telemetry.system != System::Store {
+            return None;
+        }
+        let comparison = prober.compare();
+        if !comparison.differing.is_empty() || comparison.unreachable.contains(&self.node) {
+            return None;
+        }
+        Some(Exclusion { clue: Clue::ReplicasAgree, classes: vec![Class::Byzantine] })
+    }
+
+    /// Rules out a correlated failure if the finding blames one node for a fault of its own.
+    fn rule_out_correlated(&self, finding: &Finding) -> Option<Exclusion> {
+        let single_node_classes = Class::CrashStop..=Class::Byzantine;
+        if finding.nodes.len() != 1 || !single_node_classes.contains(&finding.class) {
+            return None;
+        }
+        Some(Exclusion { clue: Clue::Alone { node: self.node }, classes: vec![Class::Correlated] })
+    }
+}
+
+fn rule_out_overload(telemetry: &Telemetry) -> Option<Exclusion> {
+    let rate = telemetry.request_rate();
+    // Up to one and a half times the usual load is normal.
+    if rate * 2 > USUAL_RATE * 3 {
+        return None;
+    }
+    Some(Exclusion { clue: Clue::NormalLoad { rate }, classes: vec![Class::Overload] })
 }

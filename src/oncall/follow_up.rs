@@ -1,53 +1,69 @@
-//! What is still broken or unknown when an incident ends.
+//! Lists what is still broken or unknown when an incident ends, as a post-mortem would.
 
 use super::Node;
-use super::case::fault::{Home, Kind};
+use super::case::fault::Kind;
 use super::case::situation::Situation;
 use super::damage::Damage;
 use super::mitigation::{Action, Leftover, includes};
 use super::scoring::Outcome;
 
-/// An index refers to one of the situation's faults.
+/// An item that is left to do. An index refers to one of the situation's faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FollowUp {
     LostWrites,
     Broken(Leftover),
+    /// This fault still keeps the monitor's health checks from reaching a node.
     BlindMonitor(usize),
     /// Clients have read this many stale or forged values.
     WrongReads(u32),
-    /// The replicas have stored values that this node forged while it led them.
+    /// The replicas have stored values that this node forged while it was their leader.
     ForgedEntries(Node),
-    /// The fault is over, but what caused it is not known or not fixed.
+    /// This fault is over, but what caused it is not known or not fixed.
     Cause(usize),
+    /// A deploy that caused no fault was rolled back, and must be repeated.
     InnocentDeploy,
 }
 
 /// Lists what `outcome`, a rerun of `situation`, leaves open, with the most urgent first.
 pub(super) fn of(situation: &Situation, outcome: &Outcome) -> Vec<FollowUp> {
-    let (left, faults) = (&outcome.left[0], || situation.faults.iter().enumerate());
-    let has_lost = outcome
+    let mut follow_ups = Vec::new();
+    let has_lost_data = outcome
         .damage
         .iter()
-        .any(|it| matches!(it, Damage::LostWrites(_) | Damage::ErasedDatabase));
-    let mut all = Vec::from_iter(has_lost.then_some(FollowUp::LostWrites));
-    all.extend(left.iter().copied().map(FollowUp::Broken));
-    let blind = faults()
-        .filter(|(_, it)| it.blinds_monitor() && !includes(&outcome.plan, Action::Escalate));
-    all.extend(blind.map(|(index, _)| FollowUp::BlindMonitor(index)));
-    all.extend((outcome.wrong > 0).then_some(FollowUp::WrongReads(outcome.wrong)));
-    let forgers = faults().filter(|(_, it)| it.kind == Kind::ForgesValues && !has_lost);
-    all.extend(forgers.map(|(_, it)| FollowUp::ForgedEntries(it.nodes[0])));
-    for (index, _) in faults() {
-        let lasting = [FollowUp::Broken(Leftover::Fault(index)), FollowUp::BlindMonitor(index)];
-        if !lasting.iter().any(|it| all.contains(it)) {
-            all.push(FollowUp::Cause(index));
+        .any(|damage| matches!(damage, Damage::LostWrites(_) | Damage::ErasedDatabase));
+    if has_lost_data {
+        follow_ups.push(FollowUp::LostWrites);
+    }
+
+    follow_ups.extend(outcome.real_leftovers().iter().copied().map(FollowUp::Broken));
+    for (index, fault) in situation.faults.iter().enumerate() {
+        if fault.blinds_monitor() && !includes(&outcome.plan, Action::Escalate) {
+            follow_ups.push(FollowUp::BlindMonitor(index));
         }
     }
-    let is_innocent =
-        situation.deploy.is_some() && faults().all(|(_, it)| it.home != Home::Release);
-    all.extend(
-        (is_innocent && includes(&outcome.plan, Action::RollBack))
-            .then_some(FollowUp::InnocentDeploy),
-    );
-    all
+
+    if outcome.wrong_reads > 0 {
+        follow_ups.push(FollowUp::WrongReads(outcome.wrong_reads));
+    }
+    for fault in &situation.faults {
+        // Forged entries stay in the logs whatever the repair. They are not listed beside lost
+        // data.
+        if fault.kind == Kind::ForgesValues && !has_lost_data {
+            follow_ups.push(FollowUp::ForgedEntries(fault.nodes[0]));
+        }
+    }
+
+    // Each fault that is not listed as active above still has a cause to find.
+    for index in 0..situation.faults.len() {
+        let is_still_active = follow_ups.contains(&FollowUp::Broken(Leftover::Fault(index)))
+            || follow_ups.contains(&FollowUp::BlindMonitor(index));
+        if !is_still_active {
+            follow_ups.push(FollowUp::Cause(index));
+        }
+    }
+
+    if situation.has_innocent_deploy() && includes(&outcome.plan, Action::RollBack) {
+        follow_ups.push(FollowUp::InnocentDeploy);
+    }
+    follow_ups
 }

@@ -1,9 +1,14 @@
 //! A case in play: the learner's probes, actions and diagnoses.
+//!
+//! The run stands still until the learner probes, acts or waits, each of which takes one *step* of
+//! simulated time. [`Investigation`] holds the hidden fault, and [`Dashboard`] holds only what the
+//! learner may see.
 
 use super::case::Case;
 use super::case::number::CaseNumber;
-use super::marks::{self, Marked};
-use super::mitigation::{self, Action, Plan};
+use super::diagnosis::Lead;
+use super::marks::{self, Marked, Submission};
+use super::mitigation::{self, Action, Plan, TimedAction};
 use super::observe::probe::{PROBE_TIME, Probe, Reading};
 use super::observe::run::Run;
 use super::observe::telemetry::{Deploy, Telemetry};
@@ -21,12 +26,20 @@ pub(crate) struct Dashboard {
     pub number: CaseNumber,
     pub telemetry: Telemetry,
     /// The results of the learner's probes, oldest first.
-    pub readings: Vec<(Instant, Reading)>,
+    pub probe_results: Vec<ProbeResult>,
     pub actions: Plan,
     pub diagnoses: Vec<Diagnosis>,
     pub steps_left: usize,
-    /// Whether the case is part of the exam, which has no hints and no debrief.
+    /// Whether the case is part of the exam or its guided rehearsal, which have no repairs and no
+    /// debrief.
     pub is_exam: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ProbeResult {
+    /// When the probe ended.
+    pub at: Instant,
+    pub reading: Reading,
 }
 
 impl Dashboard {
@@ -41,26 +54,25 @@ impl Dashboard {
     }
 
     /// Returns whether the incident goes on, so that an action still takes time.
-    pub fn has_overtime(&self) -> bool {
+    pub fn is_ongoing(&self) -> bool {
         self.telemetry.now < self.telemetry.paged_at + INCIDENT_LENGTH
     }
 
     /// Returns whether waiting is possible: steps are left, or a repair has yet to show its effect.
     pub fn can_wait(&self) -> bool {
-        let shows_at = mitigation::completed_at(&self.actions).map(|at| at + PROBE_TIME);
-        self.steps_left > 0
-            || self.has_overtime() && shows_at.is_some_and(|at| self.telemetry.now < at)
+        let is_repair_pending = mitigation::completed_at(&self.actions)
+            .is_some_and(|at| self.telemetry.now < at + PROBE_TIME);
+        self.steps_left > 0 || (self.is_ongoing() && is_repair_pending)
     }
 
     pub fn is_rebuilding(&self, node: Node) -> bool {
-        let is_under_way = |(at, it): &(Instant, Action)| {
-            *it == Action::Replace(node) && self.telemetry.now < *at + it.takes()
-        };
-        self.actions.iter().any(is_under_way)
+        self.actions.iter().any(|timed| {
+            timed.action == Action::Replace(node) && self.telemetry.now < timed.completed_at()
+        })
     }
 
     pub fn is_out_of_service(&self, node: Node) -> bool {
-        mitigation::removed_at(&self.actions, node).is_some()
+        mitigation::is_removed(&self.actions, node)
     }
 }
 
@@ -68,6 +80,18 @@ impl Dashboard {
 pub(crate) struct Diagnosis {
     pub class: Class,
     pub node: Node,
+}
+
+impl Diagnosis {
+    /// Returns whether this diagnosis corrects `earlier`: both name the same node or, for a class
+    /// without a node such as overload, the same class.
+    fn replaces(self, earlier: Diagnosis) -> bool {
+        if earlier.class.has_node() && self.class.has_node() {
+            earlier.node == self.node
+        } else {
+            earlier.class == self.class
+        }
+    }
 }
 
 /// Why a probe, an action or a wait is not possible.
@@ -88,47 +112,61 @@ pub(crate) struct Investigation {
     run: Run,
     /// The run just before the learner's first action.
     before_acting: Option<Run>,
-    /// Every diagnosis so far, with its time and the number of actions before it.
-    answered: Vec<(Diagnosis, Instant, usize)>,
+    /// Every diagnosis so far, including those that were replaced.
+    diagnosis_log: Vec<LoggedDiagnosis>,
+}
+
+#[derive(Clone, Debug)]
+struct LoggedDiagnosis {
+    diagnosis: Diagnosis,
+    at: Instant,
+    /// The number of actions that came before it.
+    action_count: usize,
 }
 
 impl Investigation {
     pub fn new(case: Case) -> Investigation {
-        let (readings, actions, diagnoses) = Default::default();
-        let (number, run) = (case.number, case.arrival.clone());
-        let telemetry = run.telemetry();
+        let run = case.arrival.clone();
         let dashboard = Dashboard {
-            number,
-            telemetry,
-            readings,
-            actions,
-            diagnoses,
+            number: case.number,
+            telemetry: run.telemetry(),
+            probe_results: Vec::new(),
+            actions: Plan::new(),
+            diagnoses: Vec::new(),
             steps_left: STEPS,
             is_exam: false,
         };
-        Investigation { case, dashboard, run, before_acting: None, answered: Vec::new() }
+        Investigation { case, dashboard, run, before_acting: None, diagnosis_log: Vec::new() }
     }
 
-    /// Plays a case as the reference procedure does, up to its decision.
+    /// Lets as much time pass as the reference procedure in `diagnosis` needs to solve the case.
     pub fn by_reference(case: Case) -> Investigation {
-        let probes = case.solution.probes.len();
+        let probe_count = case.solution.probes.len();
         let mut investigation = Investigation::new(case);
-        (0..probes).for_each(|_| _ = investigation.wait());
+        for _ in 0..probe_count {
+            _ = investigation.wait();
+        }
         investigation
     }
 
     /// Marks each diagnosis against what the learner had seen when they gave it.
     pub fn marks(&self) -> Vec<Marked> {
-        let with_twins = |given: &Diagnosis| {
-            let (_, at, count) = self.answered.iter().rfind(|(it, ..)| it == given)?;
-            Some((*given, self.case.twins_left(&self.dashboard.actions[..*count].to_vec(), *at)))
-        };
-        let given: Vec<_> = self.dashboard.diagnoses.iter().filter_map(with_twins).collect();
-        marks::diagnoses(&self.case, &given)
+        let diagnoses = self.dashboard.diagnoses.iter();
+        let submissions: Vec<Submission> =
+            diagnoses.filter_map(|diagnosis| self.submission(*diagnosis)).collect();
+        marks::mark_all(&self.case, &submissions)
+    }
+
+    /// Pairs a diagnosis with the *twins*, the other faults that still looked the same as the real
+    /// ones when the learner last gave it.
+    fn submission(&self, diagnosis: Diagnosis) -> Option<Submission> {
+        let logged = self.diagnosis_log.iter().rfind(|logged| logged.diagnosis == diagnosis)?;
+        let earlier_actions = &self.dashboard.actions[..logged.action_count];
+        Some(Submission { diagnosis, twins: self.case.twins_left(earlier_actions, logged.at) })
     }
 
     /// Returns the leads of the reference procedure, which serve as hints.
-    pub fn hints(&self) -> &[super::diagnosis::Lead] {
+    pub fn hints(&self) -> &[Lead] {
         &self.case.solution.leads
     }
 
@@ -155,57 +193,73 @@ impl Investigation {
         }
         let reading = self.run.probe(probe);
         self.take_step();
-        self.dashboard.readings.push((self.run.now, reading));
+        self.dashboard.probe_results.push(ProbeResult { at: self.run.now, reading });
         Ok(())
     }
 
     /// Carries out an action, and lets time pass if any is left.
     pub fn act(&mut self, action: Action) -> Result<(), Refusal> {
-        let (situation, now, done) = (&self.case.situation, self.run.now, &self.dashboard);
-        let is_repeated =
-            |(at, it): &(Instant, Action)| *it == action && (*at == now || action.node().is_none());
-        match (action, action.node()) {
-            (Action::RollBack, _) if situation.deploy.is_none() => return Err(Refusal::NoDeploy),
-            (_, Some(node)) if done.is_rebuilding(node) => {
-                return Err(Refusal::BeingReplaced(node));
-            }
-            (Action::Restart(node) | Action::Remove(node), _) if done.is_out_of_service(node) => {
-                return Err(Refusal::Removed(node));
-            }
-            _ if done.actions.iter().any(is_repeated) => return Err(Refusal::AlreadyDone),
-            _ => {}
+        self.check_possible(action)?;
+        if self.before_acting.is_none() {
+            self.before_acting = Some(self.run.clone());
         }
-        self.before_acting.get_or_insert_with(|| self.run.clone());
-        self.dashboard.actions.push((now, action));
+
+        let now = self.run.now;
+        let situation = &self.case.situation;
+        self.dashboard.actions.push(TimedAction { at: now, action });
         self.run.schedule(schedule::inputs_of_last(situation, &self.dashboard.actions));
-        if let Some(deploy) = situation.deploy.clone().filter(|_| action == Action::RollBack) {
-            self.run.announce(Deploy { is_rolled_back: true, ..deploy }, now + action.takes());
+        // Have the dashboard show the old version once the rollback is complete.
+        if action == Action::RollBack
+            && let Some(deploy) = &situation.deploy
+        {
+            let rollback = Deploy { is_rolled_back: true, ..deploy.clone() };
+            self.run.announce(rollback, now + action.duration());
         }
-        if action != Action::Escalate && self.dashboard.has_overtime() {
+
+        // Escalating takes none of the learner's time, and no time passes after the incident's end.
+        if action != Action::Escalate && self.dashboard.is_ongoing() {
             self.take_step();
         }
         Ok(())
     }
 
+    fn check_possible(&self, action: Action) -> Result<(), Refusal> {
+        if action == Action::RollBack && self.case.situation.deploy.is_none() {
+            return Err(Refusal::NoDeploy);
+        }
+        if let Some(node) = action.node()
+            && self.dashboard.is_rebuilding(node)
+        {
+            return Err(Refusal::BeingReplaced(node));
+        }
+        if let Action::Restart(node) | Action::Remove(node) = action
+            && self.dashboard.is_out_of_service(node)
+        {
+            return Err(Refusal::Removed(node));
+        }
+
+        // An action on a node can be repeated at a later time. Any other can be done only once.
+        let is_repeated = match action.node() {
+            Some(_) => self.dashboard.actions.contains(&TimedAction { at: self.run.now, action }),
+            None => mitigation::includes(&self.dashboard.actions, action),
+        };
+        if is_repeated { Err(Refusal::AlreadyDone) } else { Ok(()) }
+    }
+
     /// Records a diagnosis. It replaces an earlier one of the same node or, if the learner has
     /// named enough faults, the latest one.
     pub fn diagnose(&mut self, diagnosis: Diagnosis) {
-        let is_replaced = |earlier: &Diagnosis| {
-            if earlier.class.has_node() && diagnosis.class.has_node() {
-                earlier.node == diagnosis.node
-            } else {
-                earlier.class == diagnosis.class
-            }
-        };
         let diagnoses = &mut self.dashboard.diagnoses;
-        diagnoses.retain(|earlier| !is_replaced(earlier));
+        diagnoses.retain(|earlier| !diagnosis.replaces(*earlier));
         diagnoses.truncate(self.case.answers.len() - 1);
         diagnoses.push(diagnosis);
-        self.answered.push((diagnosis, self.run.now, self.dashboard.actions.len()));
+
+        let action_count = self.dashboard.actions.len();
+        self.diagnosis_log.push(LoggedDiagnosis { diagnosis, at: self.run.now, action_count });
     }
 
     /// Returns the run at the moment of decision: the first action, or now if there was none.
-    pub(super) fn decision(&self) -> &Run {
+    pub(super) fn run_at_decision(&self) -> &Run {
         self.before_acting.as_ref().unwrap_or(&self.run)
     }
 }

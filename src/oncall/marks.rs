@@ -1,12 +1,15 @@
-//! Marks each diagnosis.
+//! Marks the learner's diagnoses.
+//!
+//! A diagnosis is right if it names a faulty node and any class that fits the evidence. That
+//! includes the class of a *twin*: a different fault that would have looked the same.
 
-use super::Class;
 use super::case::fault::Kind;
-use super::case::{Answer, Case};
+use super::case::{Answer, Case, Twin};
 use super::evidence::Clue;
 use super::investigation::Diagnosis;
+use super::{Class, Node};
 
-/// How good a diagnosis is.
+/// How good a diagnosis is, from the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mark {
     Wrong,
@@ -28,6 +31,7 @@ pub(crate) enum Reason {
     Twin(Kind),
     /// A fault of that class looked the same at first, until the learner acted.
     Disproved(Kind),
+    /// This observation contradicts the class.
     Evidence(Clue),
     /// The named node has no fault.
     Healthy,
@@ -45,54 +49,108 @@ pub(crate) struct Marked {
 }
 
 /// A diagnosis, with the twins that still looked the same when it was given.
-pub(super) type Given = (Diagnosis, Vec<(usize, Kind)>);
-
-/// Pairs the diagnoses with the faults in the way that is best for the learner.
-pub(super) fn diagnoses(case: &Case, given: &[Given]) -> Vec<Marked> {
-    let pair = |given: &mut dyn Iterator<Item = &Given>| -> Vec<Marked> {
-        given.enumerate().map(|(index, given)| diagnosis(case, index, given)).collect()
-    };
-    let worth = |marks: &Vec<Marked>| {
-        let is_near = |(it, answer): &(&Marked, &Answer)| answer.nodes.contains(&it.given.node);
-        let points: u32 = marks.iter().map(|it| (it.mark as u32).pow(2)).sum();
-        (points, marks.iter().zip(&case.answers).filter(is_near).count())
-    };
-    let pairings = [pair(&mut given.iter().rev()), pair(&mut given.iter())];
-    pairings.into_iter().max_by_key(worth).unwrap_or_default()
+pub(super) struct Submission {
+    pub diagnosis: Diagnosis,
+    pub twins: Vec<Twin>,
 }
 
-fn diagnosis(case: &Case, index: usize, (given, twins): &Given) -> Marked {
-    let (answer, Diagnosis { class, node }) = (&case.answers[index], *given);
-    let twin = answer.twins.iter().copied().find(|kind| kind.class() == class);
-    let against = answer.exclusions.iter().find(|it| it.classes.contains(&class));
-    let reason = match twin {
-        _ if class == answer.class || Some(class) == answer.overlap => Reason::Definition,
-        Some(kind) if twins.contains(&(index, kind)) => Reason::Twin(kind),
-        Some(kind) => Reason::Disproved(kind),
-        None => Reason::Evidence(against.map_or(&answer.finding.clue, |it| &it.clue).clone()),
+/// How good a pairing of diagnoses with faults is for the learner. The first field counts most.
+#[derive(PartialEq, PartialOrd)]
+struct Score {
+    points: u32,
+    right_nodes: usize,
+}
+
+/// Returns a mark for each fault. Two diagnoses are paired with the two faults in the way that is
+/// best for the learner.
+pub(super) fn mark_all(case: &Case, submissions: &[Submission]) -> Vec<Marked> {
+    let mut in_order = Vec::new();
+    let mut swapped = Vec::new();
+    for (fault, submission) in submissions.iter().enumerate() {
+        in_order.push(mark(case, fault, submission));
+    }
+    for (fault, submission) in submissions.iter().rev().enumerate() {
+        swapped.push(mark(case, fault, submission));
+    }
+    if score(case, &swapped) > score(case, &in_order) { swapped } else { in_order }
+}
+
+/// Scores one pairing. A mark is worth the square of its rank, from 0 to 16, so a right diagnosis
+/// and a wrong one beat two that each miss the cause.
+fn score(case: &Case, marks: &[Marked]) -> Score {
+    let points = marks.iter().map(|marked| (marked.mark as u32).pow(2)).sum();
+    let right_nodes = marks
+        .iter()
+        .zip(&case.answers)
+        .filter(|(marked, answer)| answer.nodes.contains(&marked.given.node))
+        .count();
+    Score { points, right_nodes }
+}
+
+/// Marks a diagnosis against the case's fault at the index `fault`.
+fn mark(case: &Case, fault: usize, submission: &Submission) -> Marked {
+    let answer = &case.answers[fault];
+    let given = submission.diagnosis;
+    let possible_twins: Vec<Kind> =
+        submission.twins.iter().filter(|twin| twin.fault == fault).map(|twin| twin.kind).collect();
+
+    let mut reason = reason_for_class(answer, given.class, &possible_twins);
+    let is_right_class = matches!(reason, Reason::Definition | Reason::Twin(_));
+    let is_right_node = !given.class.has_node() || answer.nodes.contains(&given.node);
+    let mark = match (is_right_class, is_right_node) {
+        (true, true) => Mark::Right,
+        (true, false) => Mark::WrongNode,
+        (false, true) => mark_wrong_class(answer, given.class),
+        (false, false) => {
+            reason = reason_for_wrong_node(case, given.node);
+            Mark::Wrong
+        }
     };
-    let is_symptom = match answer.class {
-        Class::Correlated => matches!(class, Class::CrashStop | Class::CrashRecovery),
-        Class::Partition => class == Class::Omission,
-        Class::Overload => matches!(class, Class::Timing | Class::Gray | Class::Omission),
-        _ => false,
-    };
-    let is_stale = matches!(answer.finding.clue, Clue::WrongReadsOnly { .. });
-    let is_located = !class.has_node() || answer.nodes.contains(&node);
-    let is_other = case.situation.faults.iter().any(|fault| fault.nodes.contains(&node));
-    let (mark, reason) = match (matches!(reason, Reason::Definition | Reason::Twin(_)), is_located)
-    {
-        (true, true) => (Mark::Right, reason),
-        (true, false) => (Mark::WrongNode, reason),
-        (false, false) => (Mark::Wrong, if is_other { Reason::Repeated } else { Reason::Healthy }),
-        (false, true) if is_symptom => (Mark::MissedCause, reason),
-        (false, true) if is_stale && class == Class::Byzantine => (Mark::TooBroad, reason),
-        (false, true) => (Mark::Wrong, reason),
-    };
+
+    // Drop the classes of twins that the learner's actions had already ruled out.
     let mut accepted = answer.accepted();
     accepted.retain(|class| {
-        let has_twin = twins.iter().any(|(of, kind)| *of == index && kind.class() == *class);
-        *class == answer.class || Some(*class) == answer.overlap || has_twin
+        answer.meets_definition(*class) || possible_twins.iter().any(|kind| kind.class() == *class)
     });
-    Marked { given: *given, mark, reason, accepted }
+    Marked { given, mark, reason, accepted }
+}
+
+/// Says why `class` fits the fault or does not. No action has ruled out the `possible_twins`.
+fn reason_for_class(answer: &Answer, class: Class, possible_twins: &[Kind]) -> Reason {
+    if answer.meets_definition(class) {
+        return Reason::Definition;
+    }
+    if let Some(&kind) = answer.twins.iter().find(|kind| kind.class() == class) {
+        let is_possible = possible_twins.contains(&kind);
+        return if is_possible { Reason::Twin(kind) } else { Reason::Disproved(kind) };
+    }
+    // Cite the observation that rules this class out, or else the one that decides the true class.
+    let exclusion = answer.exclusions.iter().find(|exclusion| exclusion.classes.contains(&class));
+    let clue = exclusion.map_or(&answer.finding.clue, |exclusion| &exclusion.clue);
+    Reason::Evidence(clue.clone())
+}
+
+fn reason_for_wrong_node(case: &Case, node: Node) -> Reason {
+    let has_other_fault = case.situation.faults.iter().any(|fault| fault.nodes.contains(&node));
+    if has_other_fault { Reason::Repeated } else { Reason::Healthy }
+}
+
+/// Marks a diagnosis that names the right node, but a class that does not fit.
+fn mark_wrong_class(answer: &Answer, given: Class) -> Mark {
+    // These pair a true class with the classes that its nodes seem to have when seen one by one.
+    // For example, each node of a zone that has lost power looks like a crash.
+    let is_symptom = match answer.class {
+        Class::Correlated => matches!(given, Class::CrashStop | Class::CrashRecovery),
+        Class::Partition => given == Class::Omission,
+        Class::Overload => matches!(given, Class::Timing | Class::Gray | Class::Omission),
+        _ => false,
+    };
+    let has_stale_reads = matches!(answer.finding.clue, Clue::WrongReadsOnly { .. });
+    if is_symptom {
+        Mark::MissedCause
+    } else if has_stale_reads && given == Class::Byzantine {
+        Mark::TooBroad
+    } else {
+        Mark::Wrong
+    }
 }

@@ -5,8 +5,8 @@
 //! turns into English.
 //!
 //! `case` accepts a fault only if the reference procedure in `diagnosis` can find it. Probes and
-//! scoring use forks of the run. `marks` gives two marks: one for each diagnosis, and one for the
-//! response.
+//! scoring use forks of the run. The `debrief` gives two kinds of mark: `marks` judges each
+//! diagnosis, and `response` judges the learner's actions.
 
 pub(crate) mod bystander;
 pub(crate) mod case;

@@ -5,18 +5,25 @@
 //! works at any pace.
 
 use super::Node;
-use super::case::fault::{Fault, Home, Kind};
+use super::case::fault::{Fault, Kind, Location};
 use super::case::situation::Situation;
-use super::mitigation::{self, Action, Plan};
+use super::mitigation::{self, Action, Plan, TimedAction};
 use super::observe::probe::PROBE_TIME;
 use super::observe::telemetry::before;
 use crate::sim::Instant;
-use crate::sim::collections::Sort;
 
-/// The most steps that one action waits. The slowest action that it can depend on needs six.
+/// The most times that a step checks its condition, at intervals of [`PROBE_TIME`]. The slowest
+/// action that it can depend on needs six.
 const WAITS_MAX: usize = 8;
 
-/// In the order in which they are carried out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Strategy {
+    /// Sheds load or takes the faulty node out, if that helps, and then repairs.
+    StopHarmFirst,
+    RepairOnly,
+}
+
+/// The purposes of steps, in the order in which the steps are carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Purpose {
     StopHarm,
@@ -37,104 +44,152 @@ pub(crate) struct Step {
     pub awaits_peers: bool,
 }
 
-/// Returns whether taking the fault's node out stops harm that would otherwise go on.
-fn drains(situation: &Situation, fault: &Fault) -> bool {
-    let [node] = fault.nodes[..] else { return false };
-    let is_faulty = |it: &Node| {
-        situation.faults.iter().any(|other| other.needs_repair() && other.nodes.contains(it))
-    };
-    let sound_peers = situation.system.peers(node).iter().filter(|it| !is_faulty(it)).count();
-    // A node that is down does no harm, unless it keeps coming back. For a fault in the
-    // process, a restart stops the harm just as quickly.
-    let is_active =
-        !fault.disables(situation.system) || matches!(fault.kind, Kind::CrashLoop | Kind::FullDisk);
-    is_active && fault.home != Home::Process && sound_peers >= situation.system.peers_needed()
+/// Lists the steps for all of the situation's faults.
+pub(super) fn for_all_faults(situation: &Situation, strategy: Strategy) -> Vec<Step> {
+    let indices: Vec<usize> = (0..situation.faults.len()).collect();
+    for_faults(situation, &indices, strategy)
 }
 
-fn steps_for(situation: &Situation, index: usize, stops_harm: bool) -> Vec<Step> {
-    let (fault, mut steps) = (&situation.faults[index], Vec::new());
-    let mut add = |is_needed: bool, purpose, action| {
-        let is_fallback = purpose == Purpose::Rebuild && fault.is_silent();
-        let step = Step { purpose, action, fault: index, is_fallback, awaits_peers: false };
-        steps.extend(is_needed.then_some(step));
-    };
-    add(stops_harm && fault.kind == Kind::Surge, Purpose::StopHarm, Action::Shed);
-    add(fault.needs_escalation(), Purpose::GetHelp, Action::Escalate);
-    add(fault.home == Home::Release, Purpose::RemoveCause, Action::RollBack);
-    if let ([node], true) = (&fault.nodes[..], fault.needs_repair()) {
-        let is_drained = stops_harm && drains(situation, fault);
-        let is_replaced =
-            fault.is_silent() || fault.home == Home::Machine || fault.kind == Kind::ForgesValues;
-        add(is_drained, Purpose::StopHarm, Action::Remove(*node));
-        let is_restarted = fault.is_silent() || fault.home == Home::Process;
-        add(is_restarted, Purpose::RemoveCause, Action::Restart(*node));
-        add(is_replaced, Purpose::Rebuild, Action::Replace(*node));
-        add(is_drained && !is_replaced, Purpose::Rebuild, Action::Return(*node));
-    }
-    steps
-}
-
-/// Lists the steps for the situation's faults at `faults`. Without `stops_harm`, it only repairs.
-pub(super) fn steps(situation: &Situation, faults: &[usize], stops_harm: bool) -> Vec<Step> {
-    let mut steps: Vec<Step> = Vec::new();
-    for mut step in faults.iter().flat_map(|index| steps_for(situation, *index, stops_harm)) {
-        if let Action::Replace(node) = step.action {
-            step.awaits_peers = !is_replaceable(situation, &[], node, situation.onset);
-        }
-        if steps.iter().all(|it| it.action != step.action) {
-            steps.push(step);
-        }
-    }
-    // A node is put back last, because nothing waits for that.
-    steps.order_by_key(|it| (it.purpose, matches!(it.action, Action::Return(_)), it.awaits_peers));
-    steps
-}
-
-fn is_replaceable(
+/// Lists the steps for the situation's faults at `indices`.
+pub(super) fn for_faults(
     situation: &Situation,
-    plan: &[(Instant, Action)],
-    node: Node,
-    now: Instant,
-) -> bool {
-    // A node without data that is down already can always be replaced.
-    let is_idle =
-        !situation.system.has_data(node) && !mitigation::works(situation, plan, node, now);
-    // A peer needs a step to catch up, and to show on the dashboard that it has.
-    is_idle || mitigation::is_spare(situation, plan, node, before(now, PROBE_TIME))
+    indices: &[usize],
+    strategy: Strategy,
+) -> Vec<Step> {
+    let mut steps: Vec<Step> = Vec::new();
+    for &index in indices {
+        for action in actions_for(situation, &situation.faults[index], strategy) {
+            if steps.iter().all(|step| step.action != action) {
+                steps.push(Step::new(situation, index, action));
+            }
+        }
+    }
+    steps.sort_by_key(|step| {
+        // A node is put back last, because nothing waits for that.
+        let is_return = matches!(step.action, Action::Return(_));
+        (step.purpose, is_return, step.awaits_peers)
+    });
+    steps
+}
+
+/// Lists the actions that deal with one fault. Its location decides the cure: a rollback for a
+/// release, a restart for a process, and a replacement for a machine.
+fn actions_for(situation: &Situation, fault: &Fault, strategy: Strategy) -> Vec<Action> {
+    let stops_harm = strategy == Strategy::StopHarmFirst;
+    let mut actions = Vec::new();
+    if stops_harm && fault.kind == Kind::Surge {
+        actions.push(Action::Shed);
+    }
+    if fault.needs_escalation() {
+        actions.push(Action::Escalate);
+    }
+    if fault.location == Location::Release {
+        actions.push(Action::RollBack);
+    }
+
+    // The other actions repair a single node.
+    let [node] = fault.nodes[..] else { return actions };
+    if !fault.needs_repair() {
+        return actions;
+    }
+    let is_removed = stops_harm && does_removal_help(situation, fault, node);
+    if is_removed {
+        actions.push(Action::Remove(node));
+    }
+    // A node that answers nothing may have a hung process or a dead machine. So it gets a restart,
+    // and then a replacement as a fallback. A node that forged values needs new data in any case.
+    if fault.is_silent() || fault.location == Location::Process {
+        actions.push(Action::Restart(node));
+    }
+    if fault.is_silent() || fault.location == Location::Machine || fault.kind == Kind::ForgesValues
+    {
+        actions.push(Action::Replace(node));
+    } else if is_removed {
+        actions.push(Action::Return(node));
+    }
+    actions
+}
+
+/// Returns whether taking the fault's `node` out stops harm that would otherwise go on.
+fn does_removal_help(situation: &Situation, fault: &Fault, node: Node) -> bool {
+    // For a fault in the process, a restart stops the harm just as quickly.
+    if fault.location == Location::Process {
+        return false;
+    }
+    // A node that is down does no harm, unless it keeps restarting.
+    let is_crash_loop = matches!(fault.kind, Kind::CrashLoop | Kind::FullDisk);
+    if fault.disables(situation.system) && !is_crash_loop {
+        return false;
+    }
+    // Take the node out only if the system can do without it.
+    let peers = situation.system.peers(node).into_iter();
+    let healthy_peers = peers.filter(|peer| !needs_repair(situation, *peer)).count();
+    healthy_peers >= situation.system.peers_needed()
+}
+
+fn needs_repair(situation: &Situation, node: Node) -> bool {
+    situation.faults.iter().any(|fault| fault.needs_repair() && fault.nodes.contains(&node))
+}
+
+/// Gives each step the first time from `start` on at which its condition holds. A condition may
+/// never hold, because `steps` leaves another fault unrepaired. Such a step does not wait.
+pub(super) fn plan(situation: &Situation, steps: &[Step], start: Instant) -> Plan {
+    let mut plan = Plan::new();
+    let mut now = start;
+    for step in steps.iter().filter(|step| step.is_needed(situation)) {
+        let times = std::iter::successors(Some(now), |at| Some(*at + PROBE_TIME));
+        now = times.take(WAITS_MAX).find(|at| step.is_due(situation, &plan, *at)).unwrap_or(now);
+        plan.push(TimedAction { at: now, action: step.action });
+        // As for the learner, every action but escalating takes time.
+        if step.action != Action::Escalate {
+            now += PROBE_TIME;
+        }
+    }
+    plan
 }
 
 impl Step {
-    pub(super) fn is_needed(self, situation: &Situation) -> bool {
-        !self.is_fallback || situation.faults[self.fault].home != Home::Process
+    fn new(situation: &Situation, fault: usize, action: Action) -> Step {
+        let purpose = match action {
+            Action::Shed | Action::Remove(_) => Purpose::StopHarm,
+            Action::Escalate => Purpose::GetHelp,
+            Action::RollBack | Action::Restart(_) => Purpose::RemoveCause,
+            Action::Replace(_) | Action::Return(_) => Purpose::Rebuild,
+        };
+        let is_fallback = purpose == Purpose::Rebuild && situation.faults[fault].is_silent();
+        let awaits_peers = match action {
+            Action::Replace(node) => !is_replaceable(situation, &[], node, situation.onset),
+            _ => false,
+        };
+        Step { purpose, action, fault, is_fallback, awaits_peers }
+    }
+
+    /// A fallback is not needed if the restart before it cures the fault.
+    fn is_needed(self, situation: &Situation) -> bool {
+        !self.is_fallback || situation.faults[self.fault].location != Location::Process
     }
 
     /// Returns whether the step's condition holds at `now`, after the actions of `plan`.
-    pub(super) fn is_due(self, situation: &Situation, plan: &Plan, now: Instant) -> bool {
+    fn is_due(self, situation: &Situation, plan: &Plan, now: Instant) -> bool {
         let fault = &situation.faults[self.fault];
-        let is_cured = mitigation::cured_at(plan, fault).is_some_and(|at| at <= now);
+        let is_cured = mitigation::is_cured(plan, fault, now);
         match self.action {
             Action::Return(_) => is_cured,
             Action::Replace(node) => {
-                (is_cured || fault.home != Home::Release)
-                    && is_replaceable(situation, plan, node, now)
+                let awaits_rollback = fault.location == Location::Release && !is_cured;
+                !awaits_rollback && is_replaceable(situation, plan, node, now)
             }
             _ => true,
         }
     }
 }
 
-/// Carries out the steps from `now` on, each as soon as it is due. One that never is, because
-/// `steps` leaves another fault alone, is carried out regardless.
-pub(super) fn plan(situation: &Situation, steps: &[Step], mut now: Instant) -> Plan {
-    let mut plan = Plan::new();
-    for step in steps.iter().filter(|it| it.is_needed(situation)) {
-        let mut times =
-            std::iter::successors(Some(now), |at| Some(*at + PROBE_TIME)).take(WAITS_MAX);
-        now = times.find(|at| step.is_due(situation, &plan, *at)).unwrap_or(now);
-        plan.push((now, step.action));
-        if step.action != Action::Escalate {
-            now += PROBE_TIME;
-        }
+fn is_replaceable(situation: &Situation, plan: &[TimedAction], node: Node, now: Instant) -> bool {
+    // A node without data that is down already can always be replaced.
+    if !situation.system.has_data(node) && !mitigation::is_working(situation, plan, node, now) {
+        return true;
     }
-    plan
+    // Require that the peers were already working one step ago. A peer needs that time to catch up,
+    // and to show on the dashboard that it has.
+    mitigation::is_spare(situation, plan, node, before(now, PROBE_TIME))
 }

@@ -7,18 +7,36 @@ use crate::sim::{Address, Span};
 pub(crate) const SLO: Span = Span::millis(250);
 /// The requests per second that clients normally send to either system.
 pub(crate) const USUAL_RATE: u32 = 40;
-/// The software version of the nodes without and with the latest deploy.
-pub(crate) const VERSIONS: [&str; 2] = ["1.0", "1.1"];
+/// The software version of the nodes that lack the latest deploy, and of those that have it.
+pub(crate) const OLD_VERSION: &str = "1.0";
+pub(crate) const NEW_VERSION: &str = "1.1";
 
-/// The replicas that the store needs to commit.
+/// The replicas that the store needs to commit: a majority.
 pub(crate) const QUORUM: usize = STORE.len() / 2 + 1;
 
-/// The name and zone of each node, in the order of their addresses.
-const STORE: [(&str, &str); 5] = [("n1", "a"), ("n2", "b"), ("n3", "c"), ("n4", "a"), ("n5", "b")];
-const SERVICES: [(&str, &str); 6] =
-    [("web.1", "a"), ("web.2", "b"), ("api.1", "a"), ("api.2", "b"), ("db.1", "a"), ("db.2", "b")];
+/// The nodes of each system, in the order of their addresses.
+const STORE: [NodeInfo; 5] = [
+    NodeInfo { name: "n1", zone: "a" },
+    NodeInfo { name: "n2", zone: "b" },
+    NodeInfo { name: "n3", zone: "c" },
+    NodeInfo { name: "n4", zone: "a" },
+    NodeInfo { name: "n5", zone: "b" },
+];
+const SERVICES: [NodeInfo; 6] = [
+    NodeInfo { name: "web.1", zone: "a" },
+    NodeInfo { name: "web.2", zone: "b" },
+    NodeInfo { name: "api.1", zone: "a" },
+    NodeInfo { name: "api.2", zone: "b" },
+    NodeInfo { name: "db.1", zone: "a" },
+    NodeInfo { name: "db.2", zone: "b" },
+];
 /// The zones that have more than one node, in either system.
 pub(crate) const LARGE_ZONES: [&str; 2] = ["a", "b"];
+
+struct NodeInfo {
+    name: &'static str,
+    zone: &'static str,
+}
 
 /// A node, by its row on the dashboard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +47,7 @@ impl Node {
         Address::Node(self.0 as u16 + 1)
     }
 
+    /// Returns the node that has this address. A client or a monitor is not a node.
     pub fn at(address: Address) -> Option<Node> {
         address.is_node().then(|| Node(address.index()))
     }
@@ -43,7 +62,7 @@ pub(crate) enum System {
 }
 
 impl System {
-    const fn layout(self) -> &'static [(&'static str, &'static str)] {
+    const fn layout(self) -> &'static [NodeInfo] {
         match self {
             System::Store => &STORE,
             System::Services => &SERVICES,
@@ -54,16 +73,16 @@ impl System {
         (0..self.layout().len()).map(Node)
     }
 
-    pub fn nodes_except(self, these: &[Node]) -> Vec<Node> {
-        self.nodes().filter(|node| !these.contains(node)).collect()
+    pub fn nodes_except(self, excluded: &[Node]) -> Vec<Node> {
+        self.nodes().filter(|node| !excluded.contains(node)).collect()
     }
 
     pub const fn name(self, node: Node) -> &'static str {
-        self.layout()[node.0].0
+        self.layout()[node.0].name
     }
 
     pub const fn zone(self, node: Node) -> &'static str {
-        self.layout()[node.0].1
+        self.layout()[node.0].zone
     }
 
     pub fn nodes_in(self, zone: &str) -> Vec<Node> {
@@ -74,13 +93,15 @@ impl System {
     pub const fn depth(self, node: Node) -> usize {
         match self {
             System::Store => 0,
+            // The rows have the two instances of `web`, then of `api`, and then of `db`.
             System::Services => node.0 / 2,
         }
     }
 
     /// Returns the store's other replicas, or the other instance of the node's service.
     pub fn peers(self, node: Node) -> Vec<Node> {
-        self.nodes().filter(|it| *it != node && self.depth(*it) == self.depth(node)).collect()
+        let depth = self.depth(node);
+        self.nodes().filter(|other| *other != node && self.depth(*other) == depth).collect()
     }
 
     /// Returns how many of a node's peers must work for the system to do without that node.
@@ -91,9 +112,11 @@ impl System {
         }
     }
 
-    /// Returns whether the node stands for one that stores data. The simulated `db` has none.
+    /// Returns whether the node counts as storing data. An instance of `db` does, although the
+    /// simulation gives it none.
     pub const fn has_data(self, node: Node) -> bool {
-        matches!(self, System::Store) || self.depth(node) == 2
+        const DB_DEPTH: usize = 2;
+        matches!(self, System::Store) || self.depth(node) == DB_DEPTH
     }
 
     /// Returns the system without faults.

@@ -1,13 +1,18 @@
-//! Deals a case: draws situations until one passes every check for fairness.
+//! *Deals* a case: draws random situations for a case number until one passes every check for
+//! fairness. [`Rejection`] lists the ways in which a situation can be unfair.
 //!
-//! The work is done in small steps, so that a screen can show progress.
+//! Each check is a simulation. [`Dealer::step`] does one at a time, so that a screen can show
+//! progress.
+//!
+//! To *page* is to raise the first alert, which calls the learner. A *twin* is a different fault
+//! that looks the same on the dashboard and in every probe.
 
 use std::collections::VecDeque;
 
 use super::fault::{Fault, Kind};
 use super::number::CaseNumber;
 use super::situation::Situation;
-use super::{Answer, Case, generator};
+use super::{Answer, Case, Twin, generator};
 use crate::oncall::diagnosis::{self, Finding, Solution};
 use crate::oncall::evidence::Examination;
 use crate::oncall::investigation::STEPS;
@@ -27,7 +32,7 @@ pub(crate) enum Rejection {
     NoPage,
     /// An alert fired without the faults too.
     PagesAnyway,
-    /// The reference procedure did not find the faults in time.
+    /// The reference procedure in `diagnosis` did not find the faults in time.
     Unsolved,
     /// A fault that should look the same differed by chance. It would have been marked wrong.
     TwinDiffers,
@@ -35,32 +40,43 @@ pub(crate) enum Rejection {
     Misleading,
 }
 
-/// What the dealer does next. An index refers to one of the situation's faults.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
-    Draw,
-    Solve,
-    WithoutFaults,
-    Alone(usize),
-    Examine(usize),
-    Twin(usize, Kind),
+/// A check of a drawn situation. An index refers to one of its faults.
+#[derive(Clone, Copy, Debug)]
+enum Check {
+    /// The reference procedure finds every fault.
+    Solvable,
+    /// No alert fires without the faults.
+    QuietWithoutFaults,
+    /// This fault raises an alert without the other one.
+    PagesAlone(usize),
+    /// The evidence about this fault rules out no right class.
+    Evidence(usize),
+    /// A fault that should look the same as a real one does.
+    LooksTheSame(Twin),
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Dealer {
     pub number: CaseNumber,
     rejected: Vec<Rejection>,
+    /// The latest draw. The checks fill in its solution and its answers.
     draft: Option<Case>,
     /// The probe results for each of the draft's faults.
     examinations: Vec<Examination>,
-    stages: VecDeque<Stage>,
+    pending_checks: VecDeque<Check>,
     steps: usize,
 }
 
 impl Dealer {
     pub fn new(number: CaseNumber) -> Dealer {
-        let (rejected, draft, examinations, stages, steps) = Default::default();
-        Dealer { number, rejected, draft, examinations, stages, steps }
+        Dealer {
+            number,
+            rejected: Vec::new(),
+            draft: None,
+            examinations: Vec::new(),
+            pending_checks: VecDeque::new(),
+            steps: 0,
+        }
     }
 
     /// Deals a case without interruption.
@@ -82,92 +98,87 @@ impl Dealer {
     /// Does the next step, and returns the case once it is complete.
     pub fn step(&mut self) -> Option<Case> {
         self.steps += 1;
-        let stage = self.stages.pop_front().unwrap_or(Stage::Draw);
-        if let Err(why) = self.run(stage) {
-            self.rejected.push(why);
-            self.stages.clear();
-            let is_hopeless = self.rejected.len() >= DRAWS_MAX;
-            assert!(
-                !is_hopeless,
-                "case {} has no fair situation: {:?}",
-                self.number, self.rejected
-            );
+        let result = match (self.pending_checks.pop_front(), &mut self.draft) {
+            (Some(check), Some(case)) => run_check(check, case, &mut self.examinations),
+            _ => self.draw(),
+        };
+        if let Err(rejection) = result {
+            self.reject(rejection);
             return None;
         }
-        self.draft.take_if(|_| self.stages.is_empty())
+        if self.pending_checks.is_empty() { self.draft.take() } else { None }
     }
 
-    fn run(&mut self, stage: Stage) -> Result<(), Rejection> {
-        let case = match &mut self.draft {
-            Some(case) if stage != Stage::Draw => case,
-            _ => return self.draw(),
-        };
-        let (situation, limit) = (&case.situation, case.situation.onset + PAGE_WITHIN);
-        let pages =
-            |faults: &[Fault]| situation.branch(&case.prelude, faults).advance_to_page(limit);
-        match stage {
-            Stage::Draw => Ok(()),
-            Stage::Solve => solve(case),
-            Stage::WithoutFaults => require(pages(&[]).is_none(), Rejection::PagesAnyway),
-            Stage::Alone(index) => {
-                require(pages(&situation.faults[index..=index]).is_some(), Rejection::NoPage)
-            }
-            Stage::Examine(index) => {
-                let (answer, seen) = (&mut case.answers[index], case.arrival.telemetry());
-                let examination = Examination::of(answer.suspect, &case.arrival);
-                answer.exclusions = examination.exclusions(&answer.finding, &seen, &case.arrival);
-                answer.overlap = match (situation.faults[index].kind, answer.class) {
-                    (Kind::DropsRequests, _) => Some(Class::Omission),
-                    (_, Class::Timing | Class::Byzantine) => {
-                        examination.passes_for_healthy(&seen).then_some(Class::Gray)
-                    }
-                    _ => None,
-                };
-                answer
-                    .exclusions
-                    .iter_mut()
-                    .for_each(|it| it.classes.retain(|class| Some(*class) != answer.overlap));
-                answer.exclusions.retain(|it| !it.classes.is_empty());
-                self.examinations.push(examination);
-                let (accepted, mut all) = (answer.accepted(), answer.exclusions.iter());
-                let misleads = all.any(|it| it.classes.iter().any(|it| accepted.contains(it)));
-                require(!misleads, Rejection::Misleading)
-            }
-            Stage::Twin(index, kind) => {
-                let mut twin =
-                    situation.branch(&case.prelude, &situation.with_twin(index, kind).faults);
-                twin.advance_to(case.arrival.now);
-                let node = case.answers[index].suspect;
-                let is_same = twin.telemetry() == case.arrival.telemetry()
-                    && Examination::of(node, &twin) == self.examinations[index];
-                require(is_same, Rejection::TwinDiffers)
-            }
-        }
+    fn reject(&mut self, rejection: Rejection) {
+        self.rejected.push(rejection);
+        self.pending_checks.clear();
+        let is_hopeless = self.rejected.len() >= DRAWS_MAX;
+        assert!(!is_hopeless, "case {} has no fair situation: {:?}", self.number, self.rejected);
     }
 
     /// Draws a situation, runs it until the learner arrives, and lists its checks.
     fn draw(&mut self) -> Result<(), Rejection> {
         let situation = generator::draw(self.number, self.rejected.len());
+        // The prelude is the run before the faults begin. The learner arrives one window after the
+        // first alert.
         let prelude = situation.prelude();
         let mut arrival = situation.branch(&prelude, &situation.faults);
-        let page =
+        let paged_at =
             arrival.advance_to_page(situation.onset + PAGE_WITHIN).ok_or(Rejection::NoPage)?;
-        require(page > situation.onset, Rejection::PagesAnyway)?;
+        require(paged_at > situation.onset, Rejection::PagesAnyway)?;
         arrival.advance(WINDOW);
-        let faults = 0..situation.faults.len();
-        self.stages.extend([Stage::Solve, Stage::WithoutFaults]);
-        self.stages.extend(faults.clone().filter(|_| faults.len() > 1).map(Stage::Alone));
-        self.stages.extend(faults.map(Stage::Examine));
-        for (index, fault) in situation.faults.iter().enumerate() {
-            let twins = fault.lookalikes(situation.system).into_iter();
-            self.stages.extend(twins.map(|kind| Stage::Twin(index, kind)));
-        }
+
+        self.pending_checks = checks_for(&situation);
         self.examinations.clear();
-        let (number, rejected) = (self.number, self.rejected.clone());
-        let (solution, answers) = (Solution::default(), Vec::new());
-        self.draft =
-            Some(Case { number, situation, prelude, arrival, solution, answers, rejected });
+        self.draft = Some(Case {
+            number: self.number,
+            situation,
+            prelude,
+            arrival,
+            solution: Solution::default(),
+            answers: Vec::new(),
+            rejected: self.rejected.clone(),
+        });
         Ok(())
+    }
+}
+
+/// Lists the checks in order. The later ones use the results of the earlier ones.
+fn checks_for(situation: &Situation) -> VecDeque<Check> {
+    let fault_count = situation.faults.len();
+    let mut checks = VecDeque::from([Check::Solvable, Check::QuietWithoutFaults]);
+    if fault_count > 1 {
+        checks.extend((0..fault_count).map(Check::PagesAlone));
+    }
+    checks.extend((0..fault_count).map(Check::Evidence));
+    for (index, fault) in situation.faults.iter().enumerate() {
+        for kind in fault.twin_kinds(situation.system) {
+            checks.push_back(Check::LooksTheSame(Twin { fault: index, kind }));
+        }
+    }
+    checks
+}
+
+fn run_check(
+    check: Check,
+    case: &mut Case,
+    examinations: &mut Vec<Examination>,
+) -> Result<(), Rejection> {
+    match check {
+        Check::Solvable => solve(case),
+        Check::QuietWithoutFaults => require(!raises_alert(case, &[]), Rejection::PagesAnyway),
+        Check::PagesAlone(index) => {
+            require(raises_alert(case, &case.situation.faults[index..=index]), Rejection::NoPage)
+        }
+        Check::Evidence(index) => {
+            let examination = Examination::of(case.answers[index].suspect, &case.arrival);
+            add_evidence(case, index, &examination);
+            examinations.push(examination);
+            require(!is_misleading(&case.answers[index]), Rejection::Misleading)
+        }
+        Check::LooksTheSame(twin) => {
+            require(looks_the_same(case, twin, &examinations[twin.fault]), Rejection::TwinDiffers)
+        }
     }
 }
 
@@ -175,14 +186,60 @@ fn require(holds: bool, otherwise: Rejection) -> Result<(), Rejection> {
     if holds { Ok(()) } else { Err(otherwise) }
 }
 
+/// Returns whether an alert fires in time if the case has `faults` in place of its own.
+fn raises_alert(case: &Case, faults: &[Fault]) -> bool {
+    let mut run = case.situation.branch(&case.prelude, faults);
+    run.advance_to_page(case.situation.onset + PAGE_WITHIN).is_some()
+}
+
+/// Completes the answer for the fault at `index` with what the `examination` of its node shows.
+fn add_evidence(case: &mut Case, index: usize, examination: &Examination) {
+    let telemetry = case.arrival.telemetry();
+    let answer = &mut case.answers[index];
+    // Some faults meet a second definition. Dropping requests is also an omission, and a slow or
+    // Byzantine node that passes its health checks is also gray.
+    answer.overlap = match (case.situation.faults[index].kind, answer.class) {
+        (Kind::DropsRequests, _) => Some(Class::Omission),
+        (_, Class::Timing | Class::Byzantine) if examination.looks_healthy(&telemetry) => {
+            Some(Class::Gray)
+        }
+        _ => None,
+    };
+
+    answer.exclusions = examination.exclusions(&answer.finding, &telemetry, &case.arrival);
+    // That second class is a right answer, so do not present any evidence as ruling it out.
+    for exclusion in &mut answer.exclusions {
+        exclusion.classes.retain(|class| Some(*class) != answer.overlap);
+    }
+    answer.exclusions.retain(|exclusion| !exclusion.classes.is_empty());
+}
+
+fn is_misleading(answer: &Answer) -> bool {
+    let accepted = answer.accepted();
+    let mut ruled_out = answer.exclusions.iter().flat_map(|exclusion| &exclusion.classes);
+    ruled_out.any(|class| accepted.contains(class))
+}
+
+/// Returns whether a rerun with `twin` gives the case's telemetry and the `real` probe results.
+fn looks_the_same(case: &Case, twin: Twin, real: &Examination) -> bool {
+    let faults = case.situation.with_twin(twin.fault, twin.kind).faults;
+    let mut run = case.situation.branch(&case.prelude, &faults);
+    run.advance_to(case.arrival.now);
+    run.telemetry() == case.arrival.telemetry()
+        && Examination::of(case.answers[twin.fault].suspect, &run) == *real
+}
+
 /// Runs the reference procedure, and requires that it finds every fault and nothing else.
 fn solve(case: &mut Case) -> Result<(), Rejection> {
-    let faults = &case.situation.faults;
-    let solution = diagnosis::solve(&case.arrival.telemetry(), &case.arrival, faults.len());
-    let is_complete = solution.findings.len() == faults.len() && solution.probes.len() < STEPS;
+    let situation = &case.situation;
+    let fault_count = situation.faults.len();
+    let solution = diagnosis::solve(&case.arrival.telemetry(), &case.arrival, fault_count);
+    let is_complete = solution.findings.len() == fault_count && solution.probes.len() < STEPS;
     require(is_complete, Rejection::Unsolved)?;
-    for fault in faults {
-        let answer = solution.findings.iter().find_map(|it| answer(&case.situation, fault, it));
+
+    for fault in &situation.faults {
+        let answer =
+            solution.findings.iter().find_map(|finding| answer_for(situation, fault, finding));
         case.answers.push(answer.ok_or(Rejection::Unsolved)?);
     }
     case.solution = solution;
@@ -190,27 +247,32 @@ fn solve(case: &mut Case) -> Result<(), Rejection> {
 }
 
 /// Returns the answer for `fault`, if `finding` is a right diagnosis of it.
-fn answer(situation: &Situation, fault: &Fault, finding: &Finding) -> Option<Answer> {
+fn answer_for(situation: &Situation, fault: &Fault, finding: &Finding) -> Option<Answer> {
+    let found_node = finding.nodes[0];
+    // Examine the node that the procedure found. If that is not one of the fault's nodes, as when
+    // it named the other half of a partition, examine the first that is.
+    let suspect = if fault.nodes.is_empty() || fault.nodes.contains(&found_node) {
+        found_node
+    } else {
+        fault.nodes[0]
+    };
     let answer = Answer {
         class: fault.kind.class(),
         nodes: nameable_nodes(situation.system, fault),
-        twins: fault.lookalikes(situation.system),
+        twins: fault.twin_kinds(situation.system),
         overlap: None,
-        suspect: fault
-            .nodes
-            .iter()
-            .copied()
-            .find(|it| *it == finding.nodes[0])
-            .or(fault.nodes.first().copied())
-            .unwrap_or(finding.nodes[0]),
+        suspect,
         finding: finding.clone(),
         exclusions: Vec::new(),
     };
-    let has_nodes = finding.nodes.iter().all(|node| answer.nodes.contains(node));
-    (has_nodes && answer.accepted().contains(&finding.class)).then_some(answer)
+
+    let has_right_nodes = finding.nodes.iter().all(|node| answer.nodes.contains(node));
+    let has_right_class = answer.accepted().contains(&finding.class);
+    (has_right_nodes && has_right_class).then_some(answer)
 }
 
-/// Any node may be named for an overload, or for a partition into two halves.
+/// Lists the nodes that a right diagnosis may name. Any node will do for a fault without nodes,
+/// such as an overload, or for a partition into two halves.
 fn nameable_nodes(system: System, fault: &Fault) -> Vec<Node> {
     let is_half = fault.kind == Kind::Split && fault.nodes.len() * 2 == system.nodes().count();
     if is_half || fault.nodes.is_empty() { system.nodes().collect() } else { fault.nodes.clone() }

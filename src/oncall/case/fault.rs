@@ -1,7 +1,10 @@
-//! The faults that a case can hide, and where each one lives.
+//! The faults that a case can hide, and their translation into the simulator's faults.
+//!
+//! Some faults cannot be told apart from outside. For example, a dead machine and a hung process
+//! both answer nothing. Such faults are each other's *twins*.
 
 use crate::faults::{Change, Cut, Effect, FaultSpec, Target};
-use crate::oncall::system::VERSIONS;
+use crate::oncall::system::NEW_VERSION;
 use crate::oncall::{Class, Node, System};
 use crate::sim::{Address, Content, CrashDurability, Domain, LieKind, Rate, Span};
 
@@ -72,9 +75,9 @@ impl Kind {
     }
 }
 
-/// Where a fault lives, which decides what cures it.
+/// Where a fault is located, which decides what cures it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Home {
+pub(crate) enum Location {
     /// In the state of the process. A restart cures it.
     Process,
     /// In the newly deployed code. A rollback cures it.
@@ -88,7 +91,7 @@ pub(crate) enum Home {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Fault {
     pub kind: Kind,
-    pub home: Home,
+    pub location: Location,
     /// The affected nodes. A surge has none.
     pub nodes: Vec<Node>,
     /// A percentage of messages, a delay in milliseconds or a load factor, depending on the kind.
@@ -113,6 +116,7 @@ impl Fault {
         match self.kind {
             // An instance still serves the callers on its own side.
             Kind::Split | Kind::ZoneUplink => system == System::Store,
+            // A quick reboot is over when the learner arrives.
             Kind::Reboot => false,
             Kind::ZonePowerLoss | Kind::VersionCrashes => true,
             kind => {
@@ -122,59 +126,66 @@ impl Fault {
         }
     }
 
+    /// Returns whether the fault only keeps the monitor's health checks from reaching nodes.
     pub const fn blinds_monitor(&self) -> bool {
         matches!(self.kind, Kind::MonitorLink | Kind::MonitorLoss | Kind::MonitorUnplugged)
     }
 
-    /// Returns whether others must be told: it is theirs to repair, or clients got wrong data.
+    /// Returns whether another team is needed: to repair the fault, or because clients got wrong
+    /// data. A single silent node needs none, because it can be replaced.
     pub fn needs_escalation(&self) -> bool {
         match self.kind {
             Kind::StaleCache | Kind::ForgesValues => true,
             Kind::BusyHour => false,
-            _ => self.passes() && !self.is_silent(),
+            _ => self.is_external() && !self.is_silent(),
         }
     }
 
-    /// Returns whether the scenario must end the fault after `lasts`.
-    pub fn passes(&self) -> bool {
+    /// Returns whether the fault is in the environment, and goes on until something outside the
+    /// system ends it. The scenario does that after `lasts`.
+    pub fn is_external(&self) -> bool {
         let has_own_end = matches!(self.kind, Kind::Reboot | Kind::LongReboot | Kind::LateRestart);
-        self.home == Home::Environment && !has_own_end
+        self.location == Location::Environment && !has_own_end
     }
 
     /// Lists the faults of other classes that should look the same from outside.
-    pub fn lookalikes(&self, system: System) -> Vec<Kind> {
-        let is_zone = || system.nodes_in(system.zone(self.nodes[0])) == self.nodes;
+    pub fn twin_kinds(&self, system: System) -> Vec<Kind> {
         match self.kind {
-            kind if SILENT.contains(&kind) => SILENT.into_iter().filter(|it| *it != kind).collect(),
+            kind if SILENT.contains(&kind) => {
+                SILENT.into_iter().filter(|other| *other != kind).collect()
+            }
             Kind::ProcessExited => vec![Kind::LateRestart],
             Kind::ZonePowerLoss => vec![Kind::Unplugged],
             Kind::ZoneUplink => vec![Kind::Split],
-            Kind::Split if self.nodes.len() > 1 && is_zone() => vec![Kind::ZoneUplink],
+            Kind::Split if self.covers_zone(system) => vec![Kind::ZoneUplink],
             _ => Vec::new(),
         }
     }
 
+    /// Returns whether the fault affects several nodes, and they make up a zone.
+    fn covers_zone(&self, system: System) -> bool {
+        self.nodes.len() > 1 && system.nodes_in(system.zone(self.nodes[0])) == self.nodes
+    }
+
     /// Returns a fault of another kind on the same nodes, which looks the same.
     pub fn twin(&self, kind: Kind) -> Fault {
-        let home = match kind {
-            Kind::MachineDied | Kind::SendsNothing => Home::Machine,
-            Kind::Hang | Kind::LateRestart => Home::Process,
-            _ => Home::Environment,
+        let location = match kind {
+            Kind::MachineDied | Kind::SendsNothing => Location::Machine,
+            Kind::Hang | Kind::LateRestart => Location::Process,
+            _ => Location::Environment,
         };
-        Fault { kind, home, ..self.clone() }
+        Fault { kind, location, ..self.clone() }
     }
 
     /// Returns the fault as the simulator's faults. Only `Unplugged` needs more than one.
     pub fn specs(&self, system: System) -> Vec<FaultSpec> {
         let node = target(&self.nodes);
-        let (rate, by) = (Rate::ppm(self.strength * 10_000), Span::millis(self.strength.into()));
-        let reboot = |node, down| FaultSpec::CrashRecovery { node, disk: DURABLE, down };
-        let cut = |from, to| FaultSpec::ChannelOmission { from, to, rate: Rate::ALWAYS };
-        let zone = |effect| zone_fault(system.zone(self.nodes[0]), effect);
-        let clients = (1..=if system == System::Store { 3 } else { 1 }).map(Address::Client);
-        let others = system.nodes_except(&self.nodes).into_iter().map(Node::address);
-        let outside = Target::Nodes(others.chain(clients).chain([MONITOR]).collect());
-        vec![match self.kind {
+        let outside = self.everything_else(system);
+        // The kind decides whether the strength is a percentage or a delay.
+        let rate = Rate::ppm(self.strength * 10_000);
+        let by = Span::millis(self.strength.into());
+
+        let spec = match self.kind {
             Kind::MachineDied => FaultSpec::CrashStop { node },
             Kind::ProcessExited => FaultSpec::Kill { node, down: None },
             Kind::Reboot => reboot(node, REBOOT_TIME),
@@ -200,21 +211,40 @@ impl Fault {
                 FaultSpec::GrayContent { node, keys: Rate::ALWAYS, content: Content::Stale }
             }
             Kind::ForgesValues => FaultSpec::Lie { nodes: node, says: LieKind::Value, to: None },
-            Kind::ZonePowerLoss => zone(Effect::PowerLoss),
-            Kind::ZoneUplink => zone(Effect::CutOff),
-            Kind::VersionCrashes => domain_fault(Domain::Version, VERSIONS[1], Effect::Poison),
+            Kind::ZonePowerLoss => zone_fault(system.zone(self.nodes[0]), Effect::PowerLoss),
+            Kind::ZoneUplink => zone_fault(system.zone(self.nodes[0]), Effect::CutOff),
+            Kind::VersionCrashes => domain_fault(Domain::Version, NEW_VERSION, Effect::Poison),
             Kind::Split => FaultSpec::Partition { kind: Cut::Complete, isolate: node },
-            Kind::Unplugged => return vec![cut(node.clone(), outside.clone()), cut(outside, node)],
+            Kind::Unplugged => {
+                return vec![drop_all(node.clone(), outside.clone()), drop_all(outside, node)];
+            }
             Kind::Surge | Kind::BusyHour => FaultSpec::Surge { factor: self.strength },
-            Kind::MonitorLink | Kind::MonitorUnplugged => cut(Target::Node(MONITOR), node),
+            Kind::MonitorLink | Kind::MonitorUnplugged => drop_all(Target::Node(MONITOR), node),
             Kind::MonitorLoss => {
                 FaultSpec::ChannelOmission { from: Target::Node(MONITOR), to: node, rate }
             }
-        }]
+        };
+        vec![spec]
+    }
+
+    /// Returns the unaffected nodes, the clients and the monitor.
+    fn everything_else(&self, system: System) -> Target {
+        let client_count = if system == System::Store { 3 } else { 1 };
+        let other_nodes = system.nodes_except(&self.nodes);
+        let mut addresses: Vec<Address> = other_nodes.into_iter().map(Node::address).collect();
+        addresses.extend((1..=client_count).map(Address::Client));
+        addresses.push(MONITOR);
+        Target::Nodes(addresses)
     }
 }
 
-pub(crate) const DURABLE: CrashDurability = CrashDurability::Durable;
+fn reboot(node: Target, down: Span) -> FaultSpec {
+    FaultSpec::CrashRecovery { node, disk: CrashDurability::Durable, down }
+}
+
+fn drop_all(from: Target, to: Target) -> FaultSpec {
+    FaultSpec::ChannelOmission { from, to, rate: Rate::ALWAYS }
+}
 
 pub(crate) fn target(nodes: &[Node]) -> Target {
     match nodes {
@@ -235,7 +265,7 @@ fn domain_fault(domain: Domain, name: &str, effect: Effect) -> FaultSpec {
 pub(crate) fn restart(system: System, node: Node, down: Span) -> FaultSpec {
     let node = target(&[node]);
     match system {
-        System::Store => FaultSpec::CrashRecovery { node, disk: DURABLE, down },
+        System::Store => reboot(node, down),
         System::Services => FaultSpec::Kill { node, down: Some(down) },
     }
 }

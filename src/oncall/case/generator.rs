@@ -1,64 +1,84 @@
 //! Draws a random situation for a case number. The dealer decides whether it is fair.
+//!
+//! A situation has one main fault. From level 2, it also has *decoys*: harmless events that could
+//! be mistaken for the cause. At level 3, it has a second fault.
+//!
+//! People share cases by number, so the order of the random draws must stay the same.
 
 use std::ops::RangeInclusive;
 
-use super::fault::{Fault, Home, Kind};
+use super::fault::{Fault, Kind, Location};
 use super::number::{CaseNumber, Level};
-use super::situation::Situation;
+use super::situation::{DecoyRestart, Situation};
 use crate::oncall::observe::telemetry::{Deploy, TICK};
 use crate::oncall::system::LARGE_ZONES;
 use crate::oncall::{Node, System};
-use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 use crate::sim::{Instant, Span};
+
+// A case number seeds three independent streams of random values. Each attempt adds an offset.
+const SITUATION_STREAM: u64 = 100;
+const KIND_STREAM: u64 = 10_000;
+const DEPLOY_STREAM: u64 = 20_000;
+/// The number of attempts in a row that draw the same kind of main fault.
+const ATTEMPTS_PER_KIND: u64 = 8;
 
 const BOTH: &[System] = &[System::Store, System::Services];
 const STORE: &[System] = &[System::Store];
 const SERVICES: &[System] = &[System::Services];
 
 /// A fault that can be drawn, and the systems that it can occur in.
-type Entry = (Kind, Home, &'static [System]);
+#[derive(Clone, Copy)]
+struct Entry {
+    kind: Kind,
+    location: Location,
+    systems: &'static [System],
+}
+
+const fn entry(kind: Kind, location: Location, systems: &'static [System]) -> Entry {
+    Entry { kind, location, systems }
+}
 
 /// The main faults. Those of one class and system are equally likely.
 const MAIN: &[Entry] = &[
-    (Kind::MachineDied, Home::Machine, BOTH),
-    (Kind::ProcessExited, Home::Process, SERVICES),
-    (Kind::Reboot, Home::Environment, BOTH),
-    (Kind::LongReboot, Home::Environment, STORE),
-    (Kind::FullDisk, Home::Machine, STORE),
-    (Kind::CrashLoop, Home::Release, BOTH),
-    (Kind::DropsSent, Home::Machine, BOTH),
-    (Kind::DropsReceived, Home::Release, BOTH),
-    (Kind::Hang, Home::Process, BOTH),
-    (Kind::SlowDisk, Home::Machine, STORE),
-    (Kind::SlowNetwork, Home::Machine, BOTH),
-    (Kind::SlowWork, Home::Process, SERVICES),
-    (Kind::DropsRequests, Home::Process, BOTH),
-    (Kind::ReturnsErrors, Home::Release, SERVICES),
-    (Kind::StaleCache, Home::Process, STORE),
-    (Kind::ForgesValues, Home::Machine, STORE),
-    (Kind::ForgesValues, Home::Release, STORE),
-    (Kind::ZonePowerLoss, Home::Environment, BOTH),
-    (Kind::VersionCrashes, Home::Release, BOTH),
-    (Kind::Split, Home::Environment, BOTH),
-    (Kind::Surge, Home::Environment, BOTH),
-    (Kind::MonitorLink, Home::Environment, BOTH),
-    (Kind::MonitorLoss, Home::Environment, BOTH),
-    (Kind::MonitorUnplugged, Home::Environment, BOTH),
-    (Kind::BusyHour, Home::Environment, STORE),
+    entry(Kind::MachineDied, Location::Machine, BOTH),
+    entry(Kind::ProcessExited, Location::Process, SERVICES),
+    entry(Kind::Reboot, Location::Environment, BOTH),
+    entry(Kind::LongReboot, Location::Environment, STORE),
+    entry(Kind::FullDisk, Location::Machine, STORE),
+    entry(Kind::CrashLoop, Location::Release, BOTH),
+    entry(Kind::DropsSent, Location::Machine, BOTH),
+    entry(Kind::DropsReceived, Location::Release, BOTH),
+    entry(Kind::Hang, Location::Process, BOTH),
+    entry(Kind::SlowDisk, Location::Machine, STORE),
+    entry(Kind::SlowNetwork, Location::Machine, BOTH),
+    entry(Kind::SlowWork, Location::Process, SERVICES),
+    entry(Kind::DropsRequests, Location::Process, BOTH),
+    entry(Kind::ReturnsErrors, Location::Release, SERVICES),
+    entry(Kind::StaleCache, Location::Process, STORE),
+    entry(Kind::ForgesValues, Location::Machine, STORE),
+    entry(Kind::ForgesValues, Location::Release, STORE),
+    entry(Kind::ZonePowerLoss, Location::Environment, BOTH),
+    entry(Kind::VersionCrashes, Location::Release, BOTH),
+    entry(Kind::Split, Location::Environment, BOTH),
+    entry(Kind::Surge, Location::Environment, BOTH),
+    entry(Kind::MonitorLink, Location::Environment, BOTH),
+    entry(Kind::MonitorLoss, Location::Environment, BOTH),
+    entry(Kind::MonitorUnplugged, Location::Environment, BOTH),
+    entry(Kind::BusyHour, Location::Environment, STORE),
 ];
 
 /// The faults that can come on top of the main one. Each raises an alert even on a follower.
 const SECOND: &[Entry] = &[
-    (Kind::MachineDied, Home::Machine, BOTH),
-    (Kind::ProcessExited, Home::Process, SERVICES),
-    (Kind::Reboot, Home::Environment, BOTH),
-    (Kind::FullDisk, Home::Machine, STORE),
-    (Kind::DropsSent, Home::Machine, BOTH),
-    (Kind::Hang, Home::Process, BOTH),
-    (Kind::SlowWork, Home::Process, SERVICES),
-    (Kind::DropsRequests, Home::Process, SERVICES),
-    (Kind::MonitorLoss, Home::Environment, BOTH),
+    entry(Kind::MachineDied, Location::Machine, BOTH),
+    entry(Kind::ProcessExited, Location::Process, SERVICES),
+    entry(Kind::Reboot, Location::Environment, BOTH),
+    entry(Kind::FullDisk, Location::Machine, STORE),
+    entry(Kind::DropsSent, Location::Machine, BOTH),
+    entry(Kind::Hang, Location::Process, BOTH),
+    entry(Kind::SlowWork, Location::Process, SERVICES),
+    entry(Kind::DropsRequests, Location::Process, SERVICES),
+    entry(Kind::MonitorLoss, Location::Environment, BOTH),
 ];
 
 /// A stream of random values.
@@ -78,6 +98,7 @@ impl Random {
         self.number(1..=count) == 1
     }
 
+    /// Returns the start of a monitoring tick whose index is in `range`.
     fn tick(&mut self, range: RangeInclusive<u64>) -> Instant {
         Instant(self.number(range) * TICK.0)
     }
@@ -85,83 +106,166 @@ impl Random {
 
 /// Draws the situation of a case. `attempt` counts the draws that were rejected.
 pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Situation {
-    let (system, random) = (number.system(), &mut Random(number.hash(100 + attempt as u64)));
+    let system = number.system();
+    let random = &mut Random(number.hash(SITUATION_STREAM + attempt as u64));
     let leader = random.pick(&system.nodes_except(&[]));
-    let entries = |all: &[Entry], is_main: bool| -> Vec<Entry> {
-        let fits = |(kind, _, systems): &&Entry| {
-            // Without a monitor, a second fault could not be found.
-            let hides = *kind == Kind::MonitorUnplugged && number.level() == Level::Three;
-            systems.contains(&system) && (kind.class() == number.class()) == is_main && !hides
-        };
-        all.iter().filter(fits).copied().collect()
-    };
-    // The kind stays the same for several draws, or those that are often rejected would be rare.
-    let mut steady = Random(number.hash(10_000 + attempt as u64 / 8));
-    let (kind, home, _) = steady.pick(&entries(MAIN, true));
-    let nodes = main_nodes(kind, system, leader, random);
-    let lasts = Span::secs(steady.number(40..=120));
-    let mut faults =
-        vec![Fault { kind, home, nodes, strength: strength(kind, system, random), lasts }];
-    let mut bystanders =
-        system.nodes_except(if kind == Kind::MonitorUnplugged { &[] } else { &faults[0].nodes });
-    bystanders.retain(|node| system == System::Services || *node != leader);
+
+    let main_fault = draw_main_fault(number, attempt, leader, random);
+    let mut spare_nodes = spare_nodes(system, leader, &main_fault);
+    let mut faults = vec![main_fault];
     if number.level() == Level::Three {
-        // With two replicas out, a lossy third one would leave the harm to the luck of elections.
-        let mut seconds = entries(SECOND, false);
-        seconds.retain(|(kind, ..)| *kind != Kind::DropsSent || faults[0].nodes.len() < 2);
-        let ((kind, home, _), node) = (random.pick(&seconds), random.pick(&bystanders));
-        let strength = strength(kind, system, random);
-        faults.push(Fault { kind, home, nodes: vec![node], strength, lasts });
-        bystanders.retain(|other| *other != node);
+        let second_fault = draw_second_fault(number, &faults[0], &spare_nodes, random);
+        spare_nodes.retain(|node| !second_fault.nodes.contains(node));
+        faults.push(second_fault);
     }
-    let last_tick = random.tick(24..=28);
-    // A bug may wait for its trigger, and an innocent deploy may come just before a fault.
-    let at = Random(number.hash(20_000 + attempt as u64)).tick(16..=last_tick.0 / TICK.0);
-    let deploy = |nodes| Deploy { at, nodes, is_rolled_back: false };
-    let mut situation = Situation {
-        system,
-        seed: random.number(1..=1_000_000),
-        leader,
-        onset: Instant(last_tick.0 + random.number(100..=400) * 1_000),
-        deploy: (home == Home::Release).then(|| deploy(faults[0].nodes.clone())),
-        faults,
-        restart: None,
-        spike: None,
-    };
+
+    // The last healthy tick is 12 to 14 s into the run, and the faults begin before the next one.
+    let last_healthy_tick = random.tick(24..=28);
+    let seed = random.number(1..=1_000_000);
+    let onset = last_healthy_tick + Span::millis(random.number(100..=400));
+
+    // Draw the time of the deploy in the same way whether or not it is at fault, so that the time
+    // gives nothing away: a bug may wait for its trigger, and an innocent deploy may come just
+    // before a fault.
+    let mut deploy_random = Random(number.hash(DEPLOY_STREAM + attempt as u64));
+    let deployed_at = deploy_random.tick(16..=last_healthy_tick.0 / TICK.0);
+    let is_bad_release = faults[0].location == Location::Release;
+    let deploy = is_bad_release.then(|| Deploy::new(deployed_at, faults[0].nodes.clone()));
+
+    let mut situation =
+        Situation { system, seed, leader, onset, faults, deploy, restart: None, spike: None };
     if number.level() > Level::One {
-        let omitted = random.number(0..=2);
-        if omitted != 0 && situation.deploy.is_none() {
-            situation.deploy = Some(deploy(vec![random.pick(&bystanders)]));
-        }
-        // A replica that was sampled at the very instant of its start would seem to lag.
-        let restart = random.tick(7..=12) + Span::millis(100);
-        situation.restart = (omitted != 1).then(|| (restart, random.pick(&bystanders)));
-        situation.spike = (omitted != 2).then(|| random.tick(7..=14));
+        add_decoys(&mut situation, &spare_nodes, deployed_at, random);
     }
     situation
 }
 
-/// Chooses the nodes of the main fault. In the store they include the leader, because most faults
-/// of a follower harm no client.
-fn main_nodes(kind: Kind, system: System, leader: Node, random: &mut Random) -> Vec<Node> {
-    let other_zones = || {
-        let nodes = system.nodes().filter(|node| system.zone(*node) != system.zone(leader));
-        nodes.collect::<Vec<_>>()
-    };
-    let mut nodes = match (kind, system) {
-        (Kind::Surge | Kind::BusyHour, _) => Vec::new(),
-        (Kind::MonitorUnplugged, _) => system.nodes_except(&[]),
-        (Kind::ZonePowerLoss, _) => system.nodes_in(random.pick(&LARGE_ZONES)),
-        (Kind::MonitorLink | Kind::MonitorLoss, _) => vec![random.pick(&system.nodes_except(&[]))],
-        (Kind::Split, _) if random.one_in(4) => system.nodes_in(random.pick(&LARGE_ZONES)),
-        (Kind::Split, System::Services) => vec![Node(random.number(0..=1) as usize)],
-        (Kind::Split | Kind::VersionCrashes, _) => vec![leader, random.pick(&other_zones())],
-        _ => vec![leader],
-    };
-    nodes.order_by_key(|node| *node);
+fn draw_main_fault(number: CaseNumber, attempt: usize, leader: Node, random: &mut Random) -> Fault {
+    let system = number.system();
+    let mut entries = possible_entries(MAIN, number);
+    entries.retain(|entry| entry.kind.class() == number.class());
+
+    // Keep the same kind for several attempts. Otherwise the kinds that the dealer often rejects
+    // would be rare.
+    let mut steady_random = Random(number.hash(KIND_STREAM + attempt as u64 / ATTEMPTS_PER_KIND));
+    let Entry { kind, location, .. } = steady_random.pick(&entries);
+    let lasts = Span::secs(steady_random.number(40..=120));
+
+    let nodes = main_nodes(kind, system, leader, random);
+    Fault { kind, location, nodes, strength: strength(kind, system, random), lasts }
+}
+
+fn draw_second_fault(
+    number: CaseNumber,
+    main_fault: &Fault,
+    spare_nodes: &[Node],
+    random: &mut Random,
+) -> Fault {
+    let mut entries = possible_entries(SECOND, number);
+    entries.retain(|entry| entry.kind.class() != number.class());
+    // With two replicas out, a lossy third one would make the harm depend on random elections.
+    if main_fault.nodes.len() >= 2 {
+        entries.retain(|entry| entry.kind != Kind::DropsSent);
+    }
+
+    let Entry { kind, location, .. } = random.pick(&entries);
+    let node = random.pick(spare_nodes);
+    let strength = strength(kind, number.system(), random);
+    Fault { kind, location, nodes: vec![node], strength, lasts: main_fault.lasts }
+}
+
+/// Returns the entries of `table` that suit the system and the level of a case.
+fn possible_entries(table: &[Entry], number: CaseNumber) -> Vec<Entry> {
+    let mut entries = table.to_vec();
+    entries.retain(|entry| entry.systems.contains(&number.system()));
+    // Without a monitor, a second fault could not be found.
+    if number.level() == Level::Three {
+        entries.retain(|entry| entry.kind != Kind::MonitorUnplugged);
+    }
+    entries
+}
+
+/// Lists the nodes that can have a second fault or a decoy.
+fn spare_nodes(system: System, leader: Node, main_fault: &Fault) -> Vec<Node> {
+    // An unplugged monitor lists every node as affected, but harms none, so all remain spare.
+    let faulty =
+        if main_fault.kind == Kind::MonitorUnplugged { &[] } else { &main_fault.nodes[..] };
+    let mut nodes = system.nodes_except(faulty);
+    if system == System::Store {
+        nodes.retain(|node| *node != leader);
+    }
     nodes
 }
 
+#[derive(Clone, PartialEq)]
+enum Decoy {
+    Deploy,
+    Restart,
+    Spike,
+}
+
+/// Adds two of the three kinds of decoy.
+fn add_decoys(
+    situation: &mut Situation,
+    spare_nodes: &[Node],
+    deployed_at: Instant,
+    random: &mut Random,
+) {
+    let omitted = random.pick(&[Decoy::Deploy, Decoy::Restart, Decoy::Spike]);
+    if omitted != Decoy::Deploy && situation.deploy.is_none() {
+        situation.deploy = Some(Deploy::new(deployed_at, vec![random.pick(spare_nodes)]));
+    }
+
+    // Restart between two ticks. A replica that was sampled at the very instant of its start would
+    // seem to lag.
+    let restarted_at = random.tick(7..=12) + Span::millis(100);
+    if omitted != Decoy::Restart {
+        situation.restart = Some(DecoyRestart { at: restarted_at, node: random.pick(spare_nodes) });
+    }
+
+    if omitted != Decoy::Spike {
+        situation.spike = Some(random.tick(7..=14));
+    }
+}
+
+/// Chooses the nodes of the main fault. In the store they include the leader, because most faults
+/// of a follower harm no client. For the services, `leader` is just a random instance.
+fn main_nodes(kind: Kind, system: System, leader: Node, random: &mut Random) -> Vec<Node> {
+    let mut nodes = match kind {
+        Kind::Surge | Kind::BusyHour => Vec::new(),
+        Kind::MonitorUnplugged => system.nodes_except(&[]),
+        Kind::MonitorLink | Kind::MonitorLoss => vec![random.pick(&system.nodes_except(&[]))],
+        Kind::ZonePowerLoss => system.nodes_in(random.pick(&LARGE_ZONES)),
+        Kind::Split => split_nodes(system, leader, random),
+        Kind::VersionCrashes => pair_across_zones(system, leader, random),
+        _ => vec![leader],
+    };
+    nodes.sort_by_key(|node| *node);
+    nodes
+}
+
+/// Chooses the nodes on one side of a partition.
+fn split_nodes(system: System, leader: Node, random: &mut Random) -> Vec<Node> {
+    let is_whole_zone = random.one_in(4);
+    if is_whole_zone {
+        return system.nodes_in(random.pick(&LARGE_ZONES));
+    }
+    match system {
+        System::Store => pair_across_zones(system, leader, random),
+        System::Services => {
+            let web_instance = Node(random.number(0..=1) as usize);
+            vec![web_instance]
+        }
+    }
+}
+
+/// Returns `node` and a random node of another zone.
+fn pair_across_zones(system: System, node: Node, random: &mut Random) -> Vec<Node> {
+    let in_other_zones = system.nodes_except(&system.nodes_in(system.zone(node)));
+    vec![node, random.pick(&in_other_zones)]
+}
+
+/// Draws a percentage of messages, a delay in milliseconds or a load factor, as the kind needs.
 fn strength(kind: Kind, system: System, random: &mut Random) -> u32 {
     let range = match (kind, system) {
         (Kind::DropsSent | Kind::DropsReceived, _) => 35..=45,

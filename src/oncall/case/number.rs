@@ -43,6 +43,7 @@ impl CaseNumber {
         self.0
     }
 
+    /// Returns the level. Consecutive numbers cycle through the levels, from case 1 at level 1.
     pub const fn level(self) -> Level {
         Level::ALL[(self.0 as usize - 1) % 3]
     }
@@ -58,6 +59,7 @@ impl CaseNumber {
         if is_store { System::Store } else { System::Services }
     }
 
+    /// Returns a pseudo-random value for this number. Each `purpose` gives an independent one.
     pub(super) const fn hash(self, purpose: u64) -> u64 {
         mix(mix(self.0 as u64) ^ purpose)
     }

@@ -16,24 +16,36 @@ pub(crate) const LAG_MIN: u32 = 30;
 /// The requests per second that raise an alert.
 const RATE_MIN: u32 = 100;
 
-pub(super) fn firing(recorder: &Recorder, traffic: &[Traffic], now: Instant) -> Vec<Alert> {
+/// Lists the alerts that fire at `now`. `ticks` has the clients' traffic in each tick of the run.
+pub(super) fn firing(recorder: &Recorder, ticks: &[Traffic], now: Instant) -> Vec<Alert> {
+    let mut alerts = Vec::new();
     if now < QUIET_START {
-        return Vec::new();
+        return alerts;
     }
     let since = before(now, ALERT_WINDOW);
-    let traffic = Traffic::sum(traffic.iter().skip(tick_of(since)));
-    let nodes = |holds: &dyn Fn(Node) -> bool| -> Option<Vec<Node>> {
-        let nodes: Vec<Node> = recorder.system.nodes().filter(|node| holds(*node)).collect();
-        (!nodes.is_empty()).then_some(nodes)
-    };
-    let unhealthy = nodes(&|node| recorder.checks(node, since).missed() >= MISSES_MIN);
-    let lagging = nodes(&|node| recorder.vitals(node, now).is_some_and(|it| it.behind >= LAG_MIN));
+    let nodes = recorder.system.nodes();
+
+    let traffic = Traffic::sum(ticks.iter().skip(tick_of(since)));
+    if traffic.is_harmed() {
+        alerts.push(Alert::BadRequests(traffic));
+    }
+
+    let unhealthy: Vec<Node> =
+        nodes.clone().filter(|node| recorder.checks(*node, since).missed() >= MISSES_MIN).collect();
+    if !unhealthy.is_empty() {
+        alerts.push(Alert::HealthChecks(unhealthy));
+    }
+
+    let lagging: Vec<Node> = nodes
+        .filter(|node| recorder.vitals(*node, now).is_some_and(|vitals| vitals.behind >= LAG_MIN))
+        .collect();
+    if !lagging.is_empty() {
+        alerts.push(Alert::ReplicationLag(lagging));
+    }
+
     let rate = traffic.started / (ALERT_WINDOW.0 / Span::secs(1).0) as u32;
-    let alerts = [
-        traffic.is_harmed().then_some(Alert::BadRequests(traffic)),
-        unhealthy.map(Alert::HealthChecks),
-        lagging.map(Alert::ReplicationLag),
-        (rate >= RATE_MIN).then_some(Alert::Load(rate)),
-    ];
-    alerts.into_iter().flatten().collect()
+    if rate >= RATE_MIN {
+        alerts.push(Alert::Load(rate));
+    }
+    alerts
 }

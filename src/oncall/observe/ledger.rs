@@ -23,6 +23,7 @@ pub(crate) struct Ledger {
     commits: Vec<Instant>,
     /// When each replica last applied an entry.
     applied: BTreeMap<Node, Instant>,
+    /// The write requests whose success a client has seen.
     acknowledged: Vec<u64>,
     /// The requests whose committed entries were replaced by others.
     overwritten: BTreeSet<u64>,
@@ -36,19 +37,29 @@ impl Ledger {
             {
                 self.acknowledged.push(call.key());
             }
-            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
-                self.applied.extend(record.who.and_then(Node::at).map(|node| (node, record.at)));
-                let index = slot as usize - 1;
-                if self.log.get(index).is_some_and(|request| *request != entry.value) {
-                    self.overwritten.extend(self.log.drain(index..));
+            EventKind::Noted(ProtocolEvent::Decided { slot: log_index, entry }) => {
+                if let Some(replica) = record.who.and_then(Node::at) {
+                    self.applied.insert(replica, record.at);
                 }
-                if index == self.log.len() {
-                    self.overwritten.remove(&entry.value);
-                    self.log.push(entry.value);
-                    self.commits.push(record.at);
-                }
+                // Log indexes count from 1. An entry's `value` identifies its request.
+                self.commit(log_index as usize - 1, entry.value, record.at);
             }
             _ => {}
+        }
+    }
+
+    /// Notes that a replica has committed `request` at `index`. If the log had another request
+    /// there, that one and all later ones are overwritten.
+    fn commit(&mut self, index: usize, request: u64, at: Instant) {
+        if self.log.get(index).is_some_and(|committed| *committed != request) {
+            self.overwritten.extend(self.log.drain(index..));
+        }
+        // Only the first replica to commit an entry extends the log. A request that was overwritten
+        // is no longer lost once it is committed again.
+        if index == self.log.len() {
+            self.overwritten.remove(&request);
+            self.log.push(request);
+            self.commits.push(at);
         }
     }
 
@@ -57,7 +68,7 @@ impl Ledger {
     }
 
     pub fn overwritten_writes(&self) -> usize {
-        self.acknowledged.iter().filter(|it| self.overwritten.contains(it)).count()
+        self.acknowledged.iter().filter(|request| self.overwritten.contains(request)).count()
     }
 
     pub fn has_applied_since(&self, node: Node, since: Instant) -> bool {
@@ -66,11 +77,13 @@ impl Ledger {
 
     /// Returns the stall that began at `at`, if there was one.
     pub fn stall_from(&self, at: Instant) -> Option<Stall> {
-        // Entries that a quorum already had are still committed for a moment.
-        let settled = at + Span(STALL_MIN.0 / 2);
-        match self.commits.iter().find(|commit| **commit > settled) {
-            Some(next) => (next.since(at) >= STALL_MIN).then(|| Stall::For(next.since(at))),
-            None => Some(Stall::ToTheEnd),
-        }
+        // Ignore commits just after `at`, because entries that a quorum already had are still
+        // committed for a moment.
+        let ignored_until = at + Span(STALL_MIN.0 / 2);
+        let Some(next_commit) = self.commits.iter().find(|commit| **commit > ignored_until) else {
+            return Some(Stall::ToTheEnd);
+        };
+        let gap = next_commit.since(at);
+        (gap >= STALL_MIN).then_some(Stall::For(gap))
     }
 }

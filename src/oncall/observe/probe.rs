@@ -3,15 +3,16 @@
 //! A probe sends real messages through a fork of the run, so it meets the same faults as other
 //! traffic but never changes the run.
 
-use super::requests::Verdict;
+use itertools::Itertools;
+
+use super::requests::{Requests, Verdict};
 use super::run::Run;
 use super::telemetry::Tally;
 use crate::lab::service_levels::percentile;
-
-use crate::oncall::{Node, System};
+use crate::oncall::Node;
 use crate::sim::client::PONG;
 use crate::sim::kernel::probes;
-use crate::sim::{Address, EventKind, Instant, Op, Outcome, Span};
+use crate::sim::{Address, EventKind, Instant, Op, Outcome, Record, Span};
 
 /// The time that a probe takes.
 pub(crate) const PROBE_TIME: Span = Span::secs(2);
@@ -41,7 +42,7 @@ pub(crate) enum Probe {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
     Ping(Node, Pings),
-    Peers(Node, Links),
+    Peers(Node, Vec<PeerPings>),
     Requests(Node, Responses),
     Compare(Comparison),
 }
@@ -52,8 +53,13 @@ pub(crate) struct Pings {
     pub median: Option<Span>,
 }
 
-/// Each peer with the results of its pings, or with `None` if the operator cannot reach that peer.
-pub(crate) type Links = Vec<(Node, Option<Tally>)>;
+/// The pings that one peer sent to the probed node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PeerPings {
+    pub peer: Node,
+    /// `None` if the operator cannot reach the peer.
+    pub answered: Option<Tally>,
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Responses {
@@ -78,16 +84,41 @@ impl Responses {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Comparison {
-    /// The replicas that disagree with most others, each with the number of such entries.
-    pub differing: Vec<(Node, u32)>,
+    pub differing: Vec<Difference>,
     pub unreachable: Vec<Node>,
+}
+
+/// A replica that disagrees with most others, and the number of log entries in which it does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Difference {
+    pub node: Node,
+    pub entries: u32,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum MessageType {
+    Ping,
+    Read,
+}
+
+#[derive(Clone, Copy)]
+struct Link {
+    from: Address,
+    to: Node,
+}
+
+impl Link {
+    const fn from_operator(to: Node) -> Link {
+        Link { from: OPERATOR, to }
+    }
 }
 
 #[derive(Clone, Copy)]
 struct Reply {
     took: Span,
-    /// The response to a request, with the verdict on it. A ping has none.
-    response: Option<(Outcome, Verdict)>,
+    /// The result of a read. A ping has none, and its verdict means nothing.
+    outcome: Option<Outcome>,
+    verdict: Verdict,
 }
 
 impl Run {
@@ -95,92 +126,150 @@ impl Run {
         match probe {
             Probe::Ping(node) => Reading::Ping(node, self.ping(node)),
             Probe::Peers(node) => Reading::Peers(node, self.ping_from_peers(node)),
-            Probe::Requests(node) => Reading::Requests(node, self.request(node)),
+            Probe::Requests(node) => Reading::Requests(node, self.send_requests(node)),
             Probe::Compare => Reading::Compare(self.compare()),
         }
     }
 
-    fn system(&self) -> System {
-        self.recorder.system
-    }
-
     pub fn ping(&self, node: Node) -> Pings {
-        let replies = self.exchange(&[(OPERATOR, node)], false).remove(0);
-        let mut times: Vec<Span> = replies.iter().map(|reply| reply.took).collect();
-        Pings { answered: tally(&replies), median: percentile(&mut times, 50) }
+        let replies = self.exchange(&[Link::from_operator(node)], MessageType::Ping).remove(0);
+        let mut latencies: Vec<Span> = replies.iter().map(|reply| reply.took).collect();
+        Pings { answered: tally(&replies), median: percentile(&mut latencies, 50) }
     }
 
-    pub fn ping_from_peers(&self, node: Node) -> Links {
-        let peers = self.system().nodes_except(&[node]);
-        let links = peers.iter().flat_map(|peer| [(OPERATOR, *peer), (peer.address(), node)]);
-        let replies = self.exchange(&links.collect::<Vec<_>>(), false);
-        let result = |pair: &[Vec<Reply>]| (!pair[0].is_empty()).then(|| tally(&pair[1]));
-        peers.into_iter().zip(replies.chunks(2).map(result)).collect()
-    }
-
-    pub fn request(&self, node: Node) -> Responses {
-        let replies = self.exchange(&[(OPERATOR, node)], true).remove(0);
-        let mut all = Responses { timed_out: tally(&replies).missed(), ..Responses::default() };
-        let mut times = Vec::new();
-        for reply in replies {
-            let Some((outcome, verdict)) = reply.response else { continue };
-            *match (outcome, verdict) {
-                (Outcome::Redirect(_), _) => &mut all.redirected,
-                (Outcome::CONNECTION_REFUSED, _) => &mut all.refused,
-                (_, Verdict::Failed) => &mut all.errors,
-                (_, served) => {
-                    times.push(reply.took);
-                    match served {
-                        Verdict::Slow => &mut all.slow,
-                        Verdict::Wrong => &mut all.wrong,
-                        _ => &mut all.ok,
-                    }
-                }
-            } += 1;
+    /// Pings `node` from each other node. It also pings each of those, to learn whether the
+    /// operator could have reached it.
+    pub fn ping_from_peers(&self, node: Node) -> Vec<PeerPings> {
+        let peers = self.recorder.system.nodes_except(&[node]);
+        // Each peer has two links in a row: from the operator to the peer, and from the peer to
+        // `node`.
+        let mut links = Vec::new();
+        for &peer in &peers {
+            links.extend([Link::from_operator(peer), Link { from: peer.address(), to: node }]);
         }
-        Responses { median: percentile(&mut times, 50), ..all }
+
+        let replies = self.exchange(&links, MessageType::Ping);
+        let mut results = Vec::new();
+        for (peer, (to_operator, to_peer)) in peers.into_iter().zip(replies.iter().tuples()) {
+            let is_peer_reachable = !to_operator.is_empty();
+            results.push(PeerPings { peer, answered: is_peer_reachable.then(|| tally(to_peer)) });
+        }
+        results
     }
 
-    pub fn compare(&self) -> Comparison {
-        let links: Vec<_> = self.system().nodes().map(|node| (OPERATOR, node)).collect();
-        let nodes = self.system().nodes().zip(self.exchange(&links, false));
-        let reachable = nodes.filter(|(_, replies)| !replies.is_empty()).map(|(node, _)| node);
-        self.recorder.compare(&reachable.collect::<Vec<_>>())
-    }
-
-    /// Sends pings or requests over each link, and returns the replies on each.
-    fn exchange(&self, links: &[(Address, Node)], is_request: bool) -> Vec<Vec<Reply>> {
-        // Each probe gets its own serial numbers, and so its own random losses.
-        let first = FIRST_SERIAL + (self.now.0 / 1_000) as u32 * 1_000;
-        let op = |index: usize| Op::Read { key: u64::from(index as u32 % KEYS + 1) };
-        let (mut fork, mut replies) = (self.clone(), vec![Vec::new(); links.len()]);
-        let mut sent: Vec<Instant> = Vec::new();
-        for round in 1..=MESSAGES {
-            for (from, to) in links {
-                let message = (first + sent.len() as u32, is_request.then(|| op(sent.len())));
-                sent.push(fork.driver.world().now());
-                let world = fork.driver.world_mut();
-                probes::send(world, (*from, to.address()), message, &mut fork.sink);
-            }
-            let next = Span(INTERVAL.0 * u64::from(round));
-            let until = self.now + if round == MESSAGES { PROBE_TIME } else { next };
-            fork.advance_unmonitored(until, &mut |record, requests| {
-                let EventKind::Delivered { detail, .. } = record.what else { return };
-                let outcome = detail.answers();
-                let index = detail.values[0].wrapping_sub(first.into());
-                if index < sent.len() as u64 && (outcome.is_some() || *detail.kind == PONG) {
-                    let (index, began) = (index as usize, sent[index as usize]);
-                    let verdict = requests.judge(op(index), outcome, (began, record.at));
-                    let response = outcome.map(|outcome| (outcome, verdict));
-                    let reply = Reply { took: record.at.since(began), response };
-                    replies[index % links.len()].push(reply);
+    pub fn send_requests(&self, node: Node) -> Responses {
+        let replies = self.exchange(&[Link::from_operator(node)], MessageType::Read).remove(0);
+        let mut responses =
+            Responses { timed_out: tally(&replies).missed(), ..Responses::default() };
+        let mut latencies = Vec::new();
+        for reply in replies {
+            let Some(outcome) = reply.outcome else { continue };
+            match (outcome, reply.verdict) {
+                (Outcome::Redirect(_), _) => responses.redirected += 1,
+                (Outcome::CONNECTION_REFUSED, _) => responses.refused += 1,
+                (_, Verdict::Failed) => responses.errors += 1,
+                (_, Verdict::Ok) => {
+                    responses.ok += 1;
+                    latencies.push(reply.took);
                 }
+                (_, Verdict::Slow) => {
+                    responses.slow += 1;
+                    latencies.push(reply.took);
+                }
+                (_, Verdict::Wrong) => {
+                    responses.wrong += 1;
+                    latencies.push(reply.took);
+                }
+            }
+        }
+        responses.median = percentile(&mut latencies, 50);
+        responses
+    }
+
+    /// Compares the committed logs of the replicas that answer a ping.
+    pub fn compare(&self) -> Comparison {
+        let links: Vec<Link> = self.recorder.system.nodes().map(Link::from_operator).collect();
+        let reachable: Vec<Node> = links
+            .iter()
+            .zip(self.exchange(&links, MessageType::Ping))
+            .filter(|(_, replies)| !replies.is_empty())
+            .map(|(link, _)| link.to)
+            .collect();
+        self.recorder.compare(&reachable)
+    }
+
+    /// Sends [`MESSAGES`] rounds of one message over each link. Returns the replies on each link.
+    fn exchange(&self, links: &[Link], message_type: MessageType) -> Vec<Vec<Reply>> {
+        let mut fork = self.clone();
+        let mut exchange = Exchange {
+            // Derive the serial numbers from the time, with 1,000 for each millisecond. A later
+            // probe then gets other numbers, and so other random losses.
+            first_serial: FIRST_SERIAL + (self.now.0 / 1_000) as u32 * 1_000,
+            sent_at: Vec::new(),
+            replies: vec![Vec::new(); links.len()],
+        };
+        for round in 1..=MESSAGES {
+            for link in links {
+                exchange.send(&mut fork, *link, message_type);
+            }
+            // Advance to the next round or, after the last, to the end of the probe to collect late
+            // replies.
+            let is_last = round == MESSAGES;
+            let elapsed = if is_last { PROBE_TIME } else { Span(INTERVAL.0 * u64::from(round)) };
+            fork.advance_unmonitored(self.now + elapsed, &mut |record, requests| {
+                exchange.observe(record, requests);
             });
         }
-        replies
+        exchange.replies
     }
 }
 
+/// The messages of a probe in progress. They have consecutive serial numbers, and use the links in
+/// turn.
+struct Exchange {
+    first_serial: u32,
+    /// The time at which each message was sent.
+    sent_at: Vec<Instant>,
+    /// The replies on each link.
+    replies: Vec<Vec<Reply>>,
+}
+
+impl Exchange {
+    fn send(&mut self, run: &mut Run, link: Link, message_type: MessageType) {
+        let index = self.sent_at.len();
+        let serial = self.first_serial + index as u32;
+        let op = (message_type == MessageType::Read).then(|| read_op(index));
+        self.sent_at.push(run.driver.world().now());
+        let world = run.driver.world_mut();
+        probes::send(world, link.from, link.to.address(), serial, op, &mut run.sink);
+    }
+
+    /// Stores the reply, if `record` is the delivery of one to this probe.
+    fn observe(&mut self, record: &Record, requests: &Requests) {
+        let EventKind::Delivered { detail: message, .. } = record.what else { return };
+        let outcome = message.answers();
+        let is_reply = outcome.is_some() || *message.kind == PONG;
+        let serial = message.values[0];
+        // Ignore replies to other traffic. A serial number below this probe's range wraps around to
+        // a large offset, so one comparison covers both ends.
+        let offset = serial.wrapping_sub(self.first_serial.into());
+        if !is_reply || offset >= self.sent_at.len() as u64 {
+            return;
+        }
+
+        let index = offset as usize;
+        let began = self.sent_at[index];
+        let verdict = requests.judge(read_op(index), outcome, began, record.at);
+        let link = index % self.replies.len();
+        self.replies[link].push(Reply { took: record.at.since(began), outcome, verdict });
+    }
+}
+
+/// Returns the read that a probe sends as its message number `index`.
+fn read_op(index: usize) -> Op {
+    Op::Read { key: u64::from(index as u32 % KEYS + 1) }
+}
+
 fn tally(replies: &[Reply]) -> Tally {
-    Tally { passed: replies.len() as u32, of: MESSAGES }
+    Tally { passed: replies.len() as u32, total: MESSAGES }
 }

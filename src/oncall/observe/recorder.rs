@@ -3,54 +3,32 @@
 //! It never reads a record about a fault, a dropped message or a process state. A node's own
 //! metrics and logs count only up to its last answered health check, or an unreachable node would
 //! report why it is unreachable.
+//!
+//! [`Recorder::observe`] takes each trace record, and [`Recorder::tick`] samples the nodes once per
+//! *tick* of half a second. [`Recorder::telemetry`] then builds what the dashboard shows.
 
-use super::calls::Calls;
+use super::alerts;
+use super::calls::{Call, Calls};
 use super::logs::{self, Log, ROUTINE_EVERY};
-
+use super::probe::{Comparison, Difference};
 use super::telemetry::{
     Alert, Deploy, Logged, NodeMetrics, NodeTick, Source, TICK, Tally, Telemetry, Traffic, Vitals,
     WINDOW, before, tick_of,
 };
-use super::{alerts, probe};
 use crate::lab::service_levels::percentile;
 use crate::oncall::{Node, System};
 use crate::sim::client::{PING, PONG};
-
 use crate::sim::{
     Address, EventKind, Instant, MessageClass, ProtocolEvent, Record, Role, Sim, Span,
 };
 
 /// How long the monitor waits for the response to a health check.
-pub(crate) const CHECK_TIMEOUT: Span = Span::millis(200);
+const CHECK_TIMEOUT: Span = Span::millis(200);
 /// A node's own metrics are no longer shown once they are this old.
 const STALE_AFTER: Span = Span::secs(2);
-
-const ONE_START: Span = Span::millis(5);
-
-#[derive(Clone, Copy, Debug)]
-struct Sample {
-    role: Role,
-    queue: u32,
-    decided: u64,
-}
-
-#[derive(Clone, Debug, Default)]
-struct NodeRecords {
-    /// The serial number and start of the health check in progress.
-    open_check: Option<(u64, Instant)>,
-    checks: Vec<(Instant, bool)>,
-    /// The start of the last health check that the node answered.
-    last_seen: Instant,
-    restarts: Vec<Instant>,
-    /// The node's state at the start of each tick.
-    samples: Vec<Sample>,
-    /// The disk writes in progress, by sequence number.
-    open_writes: Vec<(u64, Instant)>,
-    writes: Vec<(Instant, Span)>,
-    received: u32,
-    /// The content hash of each committed log entry.
-    entries: Vec<u64>,
-}
+/// Starts within this time count as one. The simulator needs two in quick succession to rebuild a
+/// node that was down.
+const SAME_START_WITHIN: Span = Span::millis(5);
 
 #[derive(Clone, Debug)]
 pub(super) struct Recorder {
@@ -58,16 +36,70 @@ pub(super) struct Recorder {
     nodes: Vec<NodeRecords>,
     calls: Calls,
     log: Log,
-
     deploy: Option<Deploy>,
-    pub page: Option<(Instant, Vec<Alert>)>,
+    pub page: Option<Page>,
+}
+
+/// The first alerts that fired, which paged the learner.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Page {
+    pub at: Instant,
+    alerts: Vec<Alert>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct NodeRecords {
+    open_check: Option<InProgress>,
+    checks: Vec<HealthCheck>,
+    /// The start of the last health check that the node answered.
+    last_seen: Instant,
+    restarts: Vec<Instant>,
+    /// The node's state at the start of each tick.
+    samples: Vec<Sample>,
+    open_writes: Vec<InProgress>,
+    writes: Vec<DiskWrite>,
+    /// The number of requests that the node has received since it started.
+    received: u32,
+    /// The content hash of each committed log entry.
+    entries: Vec<u64>,
+}
+
+/// A health check or a disk write that has not ended.
+#[derive(Clone, Copy, Debug)]
+struct InProgress {
+    serial: u64,
+    began: Instant,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct HealthCheck {
+    ended: Instant,
+    passed: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct DiskWrite {
+    ended: Instant,
+    took: Span,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    role: Role,
+    queue: u32,
+    committed: u64,
 }
 
 impl Recorder {
     pub fn new(system: System) -> Recorder {
-        let nodes = system.nodes().map(|_| NodeRecords::default()).collect();
-        let (calls, log, deploy, page) = Default::default();
-        Recorder { system, nodes, calls, log, deploy, page }
+        Recorder {
+            system,
+            nodes: system.nodes().map(|_| NodeRecords::default()).collect(),
+            calls: Calls::default(),
+            log: Log::default(),
+            deploy: None,
+            page: None,
+        }
     }
 
     pub fn observe(&mut self, record: &Record) {
@@ -75,9 +107,11 @@ impl Recorder {
             Some(Address::Monitor(_)) => self.observe_monitor(record),
             Some(Address::Client(_)) => {
                 self.calls.observe_client(record);
-                let event = logs::of_client(self.system, record);
-                event.inspect(|event| self.log.write(record.at, Source::Clients, *event));
+                if let Some(event) = logs::of_client(self.system, record) {
+                    self.log.write(record.at, Source::Clients, event);
+                }
             }
+            // A node's first boot, at time zero, is not a restart.
             Some(node) if record.at > Instant::ZERO => {
                 self.observe_node(Node(node.index()), record);
             }
@@ -86,188 +120,252 @@ impl Recorder {
     }
 
     fn observe_monitor(&mut self, record: &Record) {
+        // The first value of a ping is its serial number, which the pong repeats.
         match record.what {
             EventKind::Sent { to, detail } if *detail.kind == PING => {
-                self.nodes[to.index()].open_check = Some((detail.values[0], record.at));
+                let check = InProgress { serial: detail.values[0], began: record.at };
+                self.nodes[to.index()].open_check = Some(check);
             }
             EventKind::Delivered { from, detail } if *detail.kind == PONG => {
-                let node = &mut self.nodes[from.index()];
-                let answered = node.open_check.take_if(|(serial, _)| *serial == detail.values[0]);
-                if let Some((_, began)) = answered {
-                    node.checks.push((record.at, true));
-                    node.last_seen = began;
+                let records = &mut self.nodes[from.index()];
+                if let Some(check) = records.open_check
+                    && check.serial == detail.values[0]
+                {
+                    records.open_check = None;
+                    records.checks.push(HealthCheck { ended: record.at, passed: true });
+                    records.last_seen = check.began;
                 }
             }
-            EventKind::Fired { .. } => {
-                for (node, records) in self.system.nodes().zip(&mut self.nodes) {
-                    let is_late =
-                        |(_, began): &mut (u64, Instant)| record.at.since(*began) >= CHECK_TIMEOUT;
-                    if records.open_check.take_if(is_late).is_some() {
-                        records.checks.push((record.at, false));
-                        self.log.write(record.at, Source::Monitor, Logged::CheckMissed(node));
-                    }
-                }
-            }
+            // Look for overdue checks whenever one of the monitor's timers fires.
+            EventKind::Fired { .. } => self.time_out_checks(record.at),
             _ => {}
         }
     }
 
-    fn observe_node(&mut self, me: Node, record: &Record) {
-        let (node, at) = (&mut self.nodes[me.0], record.at);
-        let mut event = logs::of_node(self.system, record);
-        match record.what {
-            // The simulator needs two starts in quick succession to rebuild a node that was down.
-            EventKind::Booted
-                if node.restarts.last().is_some_and(|it| at.since(*it) < ONE_START) =>
-            {
-                event = None;
+    fn time_out_checks(&mut self, now: Instant) {
+        for (node, records) in self.system.nodes().zip(&mut self.nodes) {
+            if records.open_check.is_some_and(|check| now.since(check.began) >= CHECK_TIMEOUT) {
+                records.open_check = None;
+                records.checks.push(HealthCheck { ended: now, passed: false });
+                self.log.write(now, Source::Monitor, Logged::CheckMissed(node));
             }
-            EventKind::Booted => {
-                node.restarts.push(at);
-                node.open_writes.clear();
-                node.received = 0;
-            }
-            EventKind::Saved { ticket } => node.open_writes.push((ticket, at)),
-            EventKind::Synced { ticket } => {
-                let done = node.open_writes.extract_if(.., |(write, _)| *write <= ticket);
-                node.writes.extend(done.map(|(_, began)| (at, at.since(began))));
-            }
-            // A replica that restarts commits its whole log again. One that was rebuilt has a new copy.
-            EventKind::Noted(ProtocolEvent::Decided { slot, entry })
-                if (1..=node.entries.len()).contains(&(slot as usize)) =>
-            {
-                node.entries[slot as usize - 1] = entry.content;
-            }
-            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
-                node.entries.push(entry.content);
-                event = slot.is_multiple_of(ROUTINE_EVERY.into()).then_some(Logged::Applied(slot));
-            }
-            EventKind::Delivered { detail, .. }
-                if self.system == System::Services
-                    && detail.kind.nature == MessageClass::Request =>
-            {
-                node.received += 1;
-                let is_due = node.received.is_multiple_of(ROUTINE_EVERY);
-                event = is_due.then_some(Logged::Received(node.received));
-            }
-            _ => {}
         }
+    }
+
+    fn observe_node(&mut self, node: Node, record: &Record) {
+        let log_event = self.nodes[node.0].observe(self.system, record);
         if self.system == System::Services {
-            self.calls.observe_instance(me, record);
+            self.calls.observe_instance(node, record);
         }
-        event.inspect(|event| self.log.write(at, Source::Node(me), *event));
+        if let Some(event) = log_event {
+            self.log.write(record.at, Source::Node(node), event);
+        }
     }
 
     /// Samples the nodes at the start of a tick, and pages if an alert fires.
     pub fn tick(&mut self, world: &dyn Sim, traffic: &[Traffic], now: Instant) {
         for (records, node) in self.nodes.iter_mut().zip(world.scene().nodes) {
-            let queue = world.pressure(node.address).map_or(node.inbox as u64, |it| it.queue.0);
-            let (role, decided) = (node.glance.role, node.glance.decided);
-            records.samples.push(Sample { role, queue: queue as u32, decided });
+            // Use the length of the request queue if the node has one, and else its unread
+            // messages.
+            let queue = match world.pressure(node.address) {
+                Some(utilisation) => utilisation.queue.0 as u32,
+                None => node.inbox as u32,
+            };
+            let status = node.glance;
+            records.samples.push(Sample { role: status.role, queue, committed: status.decided });
         }
+
         if self.page.is_none() {
             let alerts = alerts::firing(self, traffic, now);
-            self.page = (!alerts.is_empty()).then_some((now, alerts));
+            if !alerts.is_empty() {
+                self.page = Some(Page { at: now, alerts });
+            }
         }
     }
 
     /// Records a deploy, or its rollback.
     pub fn deploy(&mut self, deploy: Deploy, at: Instant) {
         let event = if deploy.is_rolled_back { Logged::RolledBack } else { Logged::Deployed };
-        deploy.nodes.iter().for_each(|node| self.log.write(at, Source::Node(*node), event));
+        for node in &deploy.nodes {
+            self.log.write(at, Source::Node(*node), event);
+        }
         self.deploy = Some(deploy);
     }
 
-    pub fn checks(&self, node: Node, since: Instant) -> Tally {
-        let checks = self.nodes[node.0].checks.iter().rev();
-        Tally::count(checks.take_while(|(at, _)| *at > since).map(|(_, passed)| *passed))
-    }
-
-    pub fn vitals(&self, node: Node, now: Instant) -> Option<Vitals> {
-        let records = &self.nodes[node.0];
-        let seen = records.last_seen;
-        // Use a tick that every healthy node has reported, so that their logs can be compared.
-        let tick = tick_of(seen.min(before(now, TICK)));
-        let sample = records.samples.get(tick).filter(|_| now.since(seen) < STALE_AFTER)?;
-        let reported = self.nodes.iter().filter(|other| tick_of(other.last_seen) >= tick);
-        let newest = reported.map(|other| other.samples[tick].decided).max()?;
-        let writes = records.writes.iter().rev().skip_while(|(at, _)| *at > seen);
-        let writes = writes.take_while(|(at, _)| now.since(*at) <= WINDOW);
-        Some(Vitals {
-            role: sample.role,
-            queue: sample.queue,
-            behind: (newest - sample.decided) as u32,
-            fsync: percentile(&mut writes.map(|(_, took)| *took).collect::<Vec<_>>(), 50),
-        })
-    }
-
-    /// Returns whether something that `source` recorded at `at` has been collected. A process also
-    /// sends its log when it starts, or a fast crash loop would look like crash-stop.
-    fn is_collected(&self, source: Source, at: Instant) -> bool {
-        let Source::Node(node) = source else { return true };
-        let node = &self.nodes[node.0];
-        at <= node.last_seen || node.restarts.last().is_some_and(|started| at <= *started)
-    }
-
-    fn metrics(&self, node: Node, now: Instant) -> NodeMetrics {
-        let (records, since) = (&self.nodes[node.0], before(now, WINDOW));
-        let calls = self.calls.ended.iter();
-        let calls = calls.filter(|it| it.callee == node && self.is_collected(it.caller, it.ended));
-        let mut history = vec![NodeTick::default(); tick_of(now) + 1];
-        let count = |tally: &mut Tally, passed: bool| {
-            (tally.passed, tally.of) = (tally.passed + u32::from(passed), tally.of + 1);
-        };
-        for call in calls.clone() {
-            let tick = &mut history[tick_of(call.ended)];
-            count(&mut tick.calls, call.is_served);
-            tick.slowest = tick.slowest.max(call.took);
-        }
-        for (at, passed) in &records.checks {
-            count(&mut history[tick_of(*at)].checks, *passed);
-        }
-        history.pop();
-        let recent = calls.filter(|call| call.ended > since);
-        NodeMetrics {
-            checks: self.checks(node, since),
-            calls: Tally::count(recent.clone().map(|call| call.is_served)),
-            p99: percentile(&mut recent.map(|call| call.took).collect::<Vec<_>>(), 99),
-            vitals: self.vitals(node, now),
-            last_seen: records.last_seen,
-            restarts: records.restarts.clone(),
-            history,
-        }
-    }
-
     pub fn telemetry(&self, traffic: &[Traffic], now: Instant) -> Telemetry {
-        let (paged_at, page) = self.page.clone().unwrap_or_default();
-        let log = self.log.0.iter().filter(|line| self.is_collected(line.source, line.at));
-        let mut ticks = traffic.to_vec();
-        ticks.resize(tick_of(now), Traffic::default());
+        let page = self.page.clone().unwrap_or_default();
+        let log = self.log.lines.iter().filter(|line| self.is_collected(line.source, line.at));
+        let mut complete_ticks = traffic.to_vec();
+        complete_ticks.resize(tick_of(now), Traffic::default());
         Telemetry {
             system: self.system,
             now,
-            paged_at,
-            page,
+            paged_at: page.at,
+            page: page.alerts,
             firing: alerts::firing(self, traffic, now),
-            traffic: ticks,
+            traffic: complete_ticks,
             nodes: self.system.nodes().map(|node| self.metrics(node, now)).collect(),
             deploy: self.deploy.clone(),
             log: log.copied().collect(),
         }
     }
 
-    /// Compares the committed logs of the replicas that can be reached.
-    pub fn compare(&self, reachable: &[Node]) -> probe::Comparison {
-        let logs = || reachable.iter().map(|node| &self.nodes[node.0].entries);
-        let outvoted = |(index, content): &(usize, &u64)| {
-            let others = logs().filter_map(|log| log.get(*index));
-            others.map(|other| if other == *content { 1 } else { -1 }).sum::<i32>() <= 0
-        };
-        let differing = logs().map(|log| log.iter().enumerate().filter(outvoted).count() as u32);
-        let differing = reachable.iter().copied().zip(differing).filter(|(_, count)| *count > 0);
-        probe::Comparison {
-            differing: differing.collect(),
-            unreachable: self.system.nodes_except(reachable),
+    fn metrics(&self, node: Node, now: Instant) -> NodeMetrics {
+        let records = &self.nodes[node.0];
+        let since = before(now, WINDOW);
+        let recent_calls = self.calls_to(node).filter(|call| call.ended > since);
+        let mut latencies: Vec<Span> = recent_calls.clone().map(|call| call.took).collect();
+        NodeMetrics {
+            checks: self.checks(node, since),
+            calls: Tally::count(recent_calls.map(|call| call.is_served)),
+            p99: percentile(&mut latencies, 99),
+            vitals: self.vitals(node, now),
+            last_seen: records.last_seen,
+            restarts: records.restarts.clone(),
+            history: self.history(node, now),
         }
+    }
+
+    /// Returns a node's calls and health checks in each complete tick.
+    fn history(&self, node: Node, now: Instant) -> Vec<NodeTick> {
+        let mut ticks = vec![NodeTick::default(); tick_of(now) + 1];
+        for call in self.calls_to(node) {
+            let tick = &mut ticks[tick_of(call.ended)];
+            tick.calls.add(call.is_served);
+            tick.slowest = tick.slowest.max(call.took);
+        }
+        for check in &self.nodes[node.0].checks {
+            ticks[tick_of(check.ended)].checks.add(check.passed);
+        }
+        // The last tick has only just begun.
+        ticks.pop();
+        ticks
+    }
+
+    /// Lists the calls to `node` that their callers have reported.
+    fn calls_to(&self, node: Node) -> impl Iterator<Item = &Call> + Clone {
+        let calls = self.calls.ended.iter();
+        calls.filter(move |call| call.callee == node && self.is_collected(call.caller, call.ended))
+    }
+
+    /// Returns whether something that `source` recorded at `at` has reached the monitoring. A
+    /// node's records arrive with each answered health check. They also arrive when its process
+    /// starts, or a fast crash loop would look like crash-stop.
+    fn is_collected(&self, source: Source, at: Instant) -> bool {
+        let Source::Node(node) = source else { return true };
+        let records = &self.nodes[node.0];
+        at <= records.last_seen || records.restarts.last().is_some_and(|started| at <= *started)
+    }
+
+    /// Counts the health checks of a node that ended after `since`.
+    pub fn checks(&self, node: Node, since: Instant) -> Tally {
+        let newest_first = self.nodes[node.0].checks.iter().rev();
+        Tally::count(newest_first.take_while(|check| check.ended > since).map(|check| check.passed))
+    }
+
+    /// Returns the metrics that a node last reported about itself, unless they are stale.
+    pub fn vitals(&self, node: Node, now: Instant) -> Option<Vitals> {
+        let records = &self.nodes[node.0];
+        if now.since(records.last_seen) >= STALE_AFTER {
+            return None;
+        }
+
+        // Use a tick that every healthy node has reported, so that their logs can be compared.
+        let tick = tick_of(records.last_seen.min(before(now, TICK)));
+        let sample = records.samples.get(tick)?;
+        let reporting_nodes = self.nodes.iter().filter(|other| tick_of(other.last_seen) >= tick);
+        let most_committed = reporting_nodes.map(|other| other.samples[tick].committed).max()?;
+        Some(Vitals {
+            role: sample.role,
+            queue: sample.queue,
+            behind: (most_committed - sample.committed) as u32,
+            fsync: records.median_fsync(now),
+        })
+    }
+
+    /// Compares the committed logs of the replicas that can be reached.
+    pub fn compare(&self, reachable: &[Node]) -> Comparison {
+        let logs: Vec<&[u64]> =
+            reachable.iter().map(|node| &self.nodes[node.0].entries[..]).collect();
+        let mut differing = Vec::new();
+        for (&node, log) in reachable.iter().zip(&logs) {
+            let outvoted = (0..log.len()).filter(|&index| !has_majority(&logs, index, log[index]));
+            let entries = outvoted.count() as u32;
+            if entries > 0 {
+                differing.push(Difference { node, entries });
+            }
+        }
+        Comparison { differing, unreachable: self.system.nodes_except(reachable) }
+    }
+}
+
+/// Returns whether `content` is in more than half of the logs that have an entry at `index`.
+fn has_majority(logs: &[&[u64]], index: usize, content: u64) -> bool {
+    let entries = logs.iter().filter_map(|log| log.get(index));
+    let agreeing = entries.clone().filter(|entry| **entry == content).count();
+    2 * agreeing > entries.count()
+}
+
+impl NodeRecords {
+    /// Processes one of the node's trace records, and returns what the node logs about it.
+    fn observe(&mut self, system: System, record: &Record) -> Option<Logged> {
+        let now = record.at;
+        match record.what {
+            EventKind::Booted => {
+                if self.restarts.last().is_some_and(|at| now.since(*at) < SAME_START_WITHIN) {
+                    return None;
+                }
+                self.restarts.push(now);
+                self.open_writes.clear();
+                self.received = 0;
+            }
+            // A disk write begins with `Saved`. `Synced` ends that write and all earlier ones.
+            EventKind::Saved { ticket: serial } => {
+                self.open_writes.push(InProgress { serial, began: now });
+            }
+            EventKind::Synced { ticket: serial } => {
+                for write in self.open_writes.extract_if(.., |write| write.serial <= serial) {
+                    self.writes.push(DiskWrite { ended: now, took: now.since(write.began) });
+                }
+            }
+            EventKind::Noted(ProtocolEvent::Decided { slot: log_index, entry }) => {
+                return self.commit(log_index, entry.content);
+            }
+            EventKind::Delivered { detail, .. }
+                if system == System::Services && detail.kind.nature == MessageClass::Request =>
+            {
+                self.received += 1;
+                let is_due = self.received.is_multiple_of(ROUTINE_EVERY);
+                return is_due.then_some(Logged::Received(self.received));
+            }
+            _ => {}
+        }
+        logs::of_node(system, record)
+    }
+
+    /// Stores the entry at `log_index`, which counts from 1. Returns a routine line if one is due.
+    fn commit(&mut self, log_index: u64, content: u64) -> Option<Logged> {
+        // A replica that restarts commits its whole log again. Overwrite the known entries, because
+        // a rebuilt replica may have other content, and log nothing for them.
+        let position = log_index as usize;
+        if (1..=self.entries.len()).contains(&position) {
+            self.entries[position - 1] = content;
+            return None;
+        }
+        self.entries.push(content);
+        log_index.is_multiple_of(ROUTINE_EVERY.into()).then_some(Logged::Applied(log_index))
+    }
+
+    /// Returns the median time of the disk writes in the last [`WINDOW`] that have been reported.
+    fn median_fsync(&self, now: Instant) -> Option<Span> {
+        let mut times: Vec<Span> = self
+            .writes
+            .iter()
+            .rev()
+            .skip_while(|write| write.ended > self.last_seen)
+            .take_while(|write| now.since(write.ended) <= WINDOW)
+            .map(|write| write.took)
+            .collect();
+        percentile(&mut times, 50)
     }
 }

@@ -1,4 +1,6 @@
-//! Follows the clients' requests, and judges each one as it ends.
+//! Follows the clients' requests through the trace, and classifies each one as it ends.
+//!
+//! A request is *bad* if it is slow, fails or returns wrong data.
 
 use std::collections::BTreeMap;
 
@@ -18,16 +20,23 @@ pub(crate) enum Verdict {
     Wrong,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct BadRequest {
+    pub began: Instant,
+    pub ended: Instant,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Requests {
+    /// Decides whether a request has failed or is slow.
     contract: Contract,
+    /// Finds stale and corrupt reads, if the system stores data.
     checker: Option<ReadChecker>,
     /// The start of each open request, by `CallId::key`.
     open: BTreeMap<u64, Instant>,
     /// The requests of each tick.
     pub traffic: Vec<Traffic>,
-    /// The start and end of each bad request.
-    pub bad: Vec<(Instant, Instant)>,
+    pub bad: Vec<BadRequest>,
     pub ledger: Ledger,
 }
 
@@ -45,56 +54,75 @@ impl Requests {
 
     pub(super) fn observe(&mut self, record: &Record) {
         self.ledger.observe(record);
-        let EventKind::Client(report) = record.what else { return };
-        let (call, op, outcome) = match report {
-            ClientReport::Called { call, .. } => {
-                self.checker.iter_mut().for_each(|checker| checker.observe(record));
-                self.open.insert(call.key(), record.at);
-                self.tick(record.at).started += 1;
-                return;
+        match record.what {
+            EventKind::Client(ClientReport::Called { call, .. }) => self.begin(call.key(), record),
+            EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
+                self.end(call.key(), op, Some(outcome), record);
             }
-            ClientReport::Returned { call, op, outcome } => (call, op, Some(outcome)),
-            ClientReport::GaveUp { call, op } => (call, op, None),
-            _ => return,
-        };
-        let Some(began) = self.open.remove(&call.key()) else { return };
-        self.checker.iter_mut().for_each(|checker| checker.observe(record));
-        let verdict = self.judge(op, outcome, (began, record.at));
-        if verdict != Verdict::Ok {
-            self.bad.push((began, record.at));
+            EventKind::Client(ClientReport::GaveUp { call, op }) => {
+                self.end(call.key(), op, None, record);
+            }
+            _ => {}
         }
-        let tick = self.tick(record.at);
-        *match verdict {
-            Verdict::Ok => &mut tick.ok,
-            Verdict::Slow => &mut tick.slow,
-            Verdict::Failed => &mut tick.failed,
-            Verdict::Wrong => &mut tick.wrong,
-        } += 1;
     }
 
+    fn begin(&mut self, request: u64, record: &Record) {
+        if let Some(checker) = &mut self.checker {
+            checker.observe(record);
+        }
+        self.open.insert(request, record.at);
+        self.traffic_at(record.at).started += 1;
+    }
+
+    fn end(&mut self, request: u64, op: Op, outcome: Option<Outcome>, record: &Record) {
+        let Some(began) = self.open.remove(&request) else { return };
+        if let Some(checker) = &mut self.checker {
+            checker.observe(record);
+        }
+
+        let ended = record.at;
+        let verdict = self.judge(op, outcome, began, ended);
+        if verdict != Verdict::Ok {
+            self.bad.push(BadRequest { began, ended });
+        }
+        let traffic = self.traffic_at(ended);
+        match verdict {
+            Verdict::Ok => traffic.ok += 1,
+            Verdict::Slow => traffic.slow += 1,
+            Verdict::Failed => traffic.failed += 1,
+            Verdict::Wrong => traffic.wrong += 1,
+        }
+    }
+
+    /// Classifies a request. It has no `outcome` if the client timed out.
     pub(super) fn judge(
         &self,
         op: Op,
         outcome: Option<Outcome>,
-        (began, ended): (Instant, Instant),
+        began: Instant,
+        ended: Instant,
     ) -> Verdict {
-        if let (Some(checker), Op::Read { key }, Some(Outcome::Read(value))) =
-            (&self.checker, op, outcome)
+        if let Some(checker) = &self.checker
+            && let Op::Read { key } = op
+            && let Some(Outcome::Read(value)) = outcome
             && checker.judge_read(key, value, began).is_some()
         {
             return Verdict::Wrong;
         }
-        match self.contract.status(outcome.filter(|it| it.failure().is_none()), ended.since(began))
-        {
+        let success = outcome.filter(|outcome| outcome.failure().is_none());
+        match self.contract.status(success, ended.since(began)) {
             status if status.is_failed() => Verdict::Failed,
             Status::Slow => Verdict::Slow,
             _ => Verdict::Ok,
         }
     }
 
-    fn tick(&mut self, at: Instant) -> &mut Traffic {
+    /// Returns the counts of the tick that contains `at`.
+    fn traffic_at(&mut self, at: Instant) -> &mut Traffic {
         let tick = tick_of(at);
-        self.traffic.resize(self.traffic.len().max(tick + 1), Traffic::default());
+        if self.traffic.len() <= tick {
+            self.traffic.resize(tick + 1, Traffic::default());
+        }
         &mut self.traffic[tick]
     }
 }

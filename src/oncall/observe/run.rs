@@ -1,4 +1,9 @@
-//! A run with monitoring attached. A clone continues independently.
+//! A simulation with monitoring attached. A clone continues independently.
+//!
+//! It advances in *ticks* of half a second, after each of which the monitoring samples the nodes
+//! and evaluates its alerts.
+//!
+//! To *page* is to raise the first alert, which calls the learner.
 
 use super::recorder::Recorder;
 use super::requests::Requests;
@@ -16,8 +21,14 @@ pub(crate) struct Run {
     pub requests: Requests,
     /// Always a multiple of [`TICK`].
     pub now: Instant,
-    /// A deploy or rollback that is still to happen, and its time.
-    pending_deploy: Option<(Instant, Deploy)>,
+    pending_deploy: Option<PendingDeploy>,
+}
+
+/// A deploy or a rollback that is still to happen.
+#[derive(Clone, Debug)]
+struct PendingDeploy {
+    at: Instant,
+    deploy: Deploy,
 }
 
 impl Run {
@@ -39,7 +50,7 @@ impl Run {
 
     /// Tells monitoring of a deploy or a rollback that will happen at `at`, the end of a tick.
     pub fn announce(&mut self, deploy: Deploy, at: Instant) {
-        self.pending_deploy = Some((at, deploy));
+        self.pending_deploy = Some(PendingDeploy { at, deploy });
     }
 
     pub fn advance(&mut self, by: Span) {
@@ -49,18 +60,22 @@ impl Run {
     /// Advances in whole ticks, until the time is at least `until`.
     pub fn advance_to(&mut self, until: Instant) {
         while self.now < until {
-            self.now += TICK;
-            while self.driver.advance_to_record(self.now, &mut self.sink) {
-                for record in self.sink.records.drain(..) {
-                    self.requests.observe(&record);
-                    self.recorder.observe(&record);
-                }
-            }
-            if let Some((at, deploy)) = self.pending_deploy.take_if(|(at, _)| *at <= self.now) {
-                self.recorder.deploy(deploy, at);
-            }
-            self.recorder.tick(self.driver.world(), &self.requests.traffic, self.now);
+            self.advance_one_tick();
         }
+    }
+
+    fn advance_one_tick(&mut self) {
+        self.now += TICK;
+        while self.driver.advance_to_record(self.now, &mut self.sink) {
+            for record in self.sink.records.drain(..) {
+                self.requests.observe(&record);
+                self.recorder.observe(&record);
+            }
+        }
+        if let Some(due) = self.pending_deploy.take_if(|pending| pending.at <= self.now) {
+            self.recorder.deploy(due.deploy, due.at);
+        }
+        self.recorder.tick(self.driver.world(), &self.requests.traffic, self.now);
     }
 
     /// Advances with only the requests being followed, and passes each record to `watch`. The
@@ -88,9 +103,9 @@ impl Run {
     /// Runs until the first alert fires, but not beyond `until`. Returns when it fired.
     pub fn advance_to_page(&mut self, until: Instant) -> Option<Instant> {
         while self.recorder.page.is_none() && self.now < until {
-            self.advance(TICK);
+            self.advance_one_tick();
         }
-        self.recorder.page.as_ref().map(|(at, _)| *at)
+        self.recorder.page.as_ref().map(|page| page.at)
     }
 
     pub fn telemetry(&self) -> Telemetry {

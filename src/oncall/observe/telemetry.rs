@@ -1,6 +1,12 @@
 //! The data behind the dashboard. No type here can hold a fault or a node's true state.
+//!
+//! The monitoring samples once per [`TICK`], and the current figures cover the last [`WINDOW`].
+//!
+//! The *page* is the first alert, which calls the learner.
 
-use crate::oncall::system::{Node, System};
+use itertools::Itertools;
+
+use crate::oncall::system::{NEW_VERSION, Node, OLD_VERSION, SLO, System};
 use crate::sim::{CallFailure, Instant, Role, Span};
 
 /// The interval at which metrics are sampled and alerts are evaluated.
@@ -47,22 +53,30 @@ impl Telemetry {
         per_second(self.recent_traffic().started)
     }
 
-    /// Returns whether a node runs the version of the latest deploy.
-    pub fn is_updated(&self, node: Node) -> bool {
-        self.deploy.as_ref().is_some_and(|it| !it.is_rolled_back && it.nodes.contains(&node))
+    /// Returns the software version that a node runs.
+    pub fn version(&self, node: Node) -> &'static str {
+        match &self.deploy {
+            Some(deploy) if !deploy.is_rolled_back && deploy.nodes.contains(&node) => NEW_VERSION,
+            _ => OLD_VERSION,
+        }
     }
 
     /// Returns the node that reports itself as the leader, if exactly one does.
     pub fn leader(&self) -> Option<Node> {
-        let leads = |node: &Node| self.node(*node).vitals.is_some_and(|it| it.role.leads());
-        let mut leaders = self.system.nodes().filter(leads);
-        leaders.next().filter(|_| leaders.next().is_none())
+        self.system
+            .nodes()
+            .filter(|node| self.node(*node).vitals.is_some_and(|vitals| vitals.role.leads()))
+            .exactly_one()
+            .ok()
     }
 
-    /// Returns the node with the longest queue, and that length.
-    pub fn longest_queue(&self) -> (Node, u32) {
-        let queue = |node: Node| (node, self.node(node).vitals.map_or(0, |it| it.queue));
-        self.system.nodes().map(queue).max_by_key(|(_, length)| *length).unwrap_or((Node(0), 0))
+    /// Returns the length of a node's queue, or 0 if it is not known.
+    pub fn queue_length(&self, node: Node) -> u32 {
+        self.node(node).vitals.map_or(0, |vitals| vitals.queue)
+    }
+
+    pub fn node_with_longest_queue(&self) -> Node {
+        self.system.nodes().max_by_key(|node| self.queue_length(*node)).unwrap_or(Node(0))
     }
 }
 
@@ -71,11 +85,12 @@ pub(crate) const fn tick_of(at: Instant) -> usize {
     (at.0 / TICK.0) as usize
 }
 
+/// Returns the time that is `span` before `at`, but no earlier than the start of the run.
 pub(crate) const fn before(at: Instant, span: Span) -> Instant {
     Instant(at.0.saturating_sub(span.0))
 }
 
-/// Converts a count over one [`WINDOW`] to a rate.
+/// Converts a count over one [`WINDOW`] to a rate, rounded to the nearest whole number.
 pub(crate) const fn per_second(count: u32) -> u32 {
     let seconds = (WINDOW.0 / Span::secs(1).0) as u32;
     (count + seconds / 2) / seconds
@@ -94,12 +109,12 @@ pub(crate) struct Traffic {
 
 impl Traffic {
     pub fn sum<'a>(periods: impl IntoIterator<Item = &'a Traffic>) -> Traffic {
-        periods.into_iter().fold(Traffic::default(), |all, it| Traffic {
-            started: all.started + it.started,
-            ok: all.ok + it.ok,
-            slow: all.slow + it.slow,
-            failed: all.failed + it.failed,
-            wrong: all.wrong + it.wrong,
+        periods.into_iter().fold(Traffic::default(), |sum, period| Traffic {
+            started: sum.started + period.started,
+            ok: sum.ok + period.ok,
+            slow: sum.slow + period.slow,
+            failed: sum.failed + period.failed,
+            wrong: sum.wrong + period.wrong,
         })
     }
 
@@ -111,29 +126,38 @@ impl Traffic {
         self.ok + self.bad()
     }
 
-    /// Returns whether so many requests are bad that background packet loss cannot explain it.
+    /// Returns whether so many requests are bad that background packet loss cannot explain it: at
+    /// least eight, and at least a tenth of those that ended.
     pub const fn is_harmed(self) -> bool {
         self.bad() >= 8 && self.bad() * 10 >= self.ended()
     }
 }
 
-/// How many of some tries succeeded.
+/// How many of some attempts succeeded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
     pub passed: u32,
-    pub of: u32,
+    pub total: u32,
 }
 
 impl Tally {
     pub fn count(results: impl Iterator<Item = bool>) -> Tally {
-        results.fold(Tally::default(), |all, passed| Tally {
-            passed: all.passed + u32::from(passed),
-            of: all.of + 1,
-        })
+        let mut tally = Tally::default();
+        for has_passed in results {
+            tally.add(has_passed);
+        }
+        tally
+    }
+
+    pub const fn add(&mut self, has_passed: bool) {
+        self.total += 1;
+        if has_passed {
+            self.passed += 1;
+        }
     }
 
     pub const fn missed(self) -> u32 {
-        self.of - self.passed
+        self.total - self.passed
     }
 }
 
@@ -153,6 +177,21 @@ pub(crate) struct NodeMetrics {
     pub restarts: Vec<Instant>,
     /// The checks and calls in each tick since the start of the run.
     pub history: Vec<NodeTick>,
+}
+
+impl NodeMetrics {
+    /// Returns whether the p99 of the calls to the node exceeds the SLO.
+    pub fn is_slow(&self) -> bool {
+        self.p99.is_some_and(|p99| p99 > SLO)
+    }
+
+    pub fn fsync(&self) -> Option<Span> {
+        self.vitals?.fsync
+    }
+
+    pub fn restarts_since(&self, since: Instant) -> usize {
+        self.restarts.iter().filter(|at| **at >= since).count()
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -179,6 +218,12 @@ pub(crate) struct Deploy {
     pub at: Instant,
     pub nodes: Vec<Node>,
     pub is_rolled_back: bool,
+}
+
+impl Deploy {
+    pub const fn new(at: Instant, nodes: Vec<Node>) -> Deploy {
+        Deploy { at, nodes, is_rolled_back: false }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -217,7 +262,7 @@ pub(crate) enum Logged {
     Follows {
         term: u64,
     },
-    MissesLeader(Node),
+    SuspectsLeader(Node),
     Truncated,
     /// A routine line: the replica has applied its log up to this index.
     Applied(u64),
@@ -231,7 +276,7 @@ pub(crate) enum Logged {
     Readmitted(Node),
     /// A call failed, at this node if it was sent at all.
     CallFailed(Option<Node>, CallFailure),
-
+    /// The monitor's health check of this node timed out.
     CheckMissed(Node),
 }
 
@@ -239,7 +284,7 @@ impl Logged {
     /// Returns the other node that the line is about.
     pub const fn subject(self) -> Option<Node> {
         match self {
-            Logged::MissesLeader(node)
+            Logged::SuspectsLeader(node)
             | Logged::Ejected(node)
             | Logged::Readmitted(node)
             | Logged::CheckMissed(node) => Some(node),

@@ -6,7 +6,7 @@ pub(crate) mod sweep;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::case::dealer::Dealer;
-use super::case::fault::{Home, Kind};
+use super::case::fault::{Kind, Location};
 use super::case::number::{CaseNumber, Level};
 use super::case::{Case, generator};
 use super::debrief::Debrief;
@@ -87,17 +87,17 @@ fn probes_cost_time_but_do_not_change_the_run() {
     assert_eq!(probing.dashboard.telemetry, waiting.dashboard.telemetry);
     assert!(probing.dashboard.telemetry.now > arrival);
     assert_eq!(probing.probe(Probe::Compare), Err(Refusal::OutOfTime));
-    assert_eq!(probing.dashboard.readings.len(), STEPS);
+    assert_eq!(probing.dashboard.probe_results.len(), STEPS);
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_action_cures_only_what_it_can_reach() {
     for (kind, home) in [
-        (Kind::DropsRequests, Home::Process),
-        (Kind::ReturnsErrors, Home::Release),
-        (Kind::SlowNetwork, Home::Machine),
-        (Kind::Split, Home::Environment),
+        (Kind::DropsRequests, Location::Process),
+        (Kind::ReturnsErrors, Location::Release),
+        (Kind::SlowNetwork, Location::Machine),
+        (Kind::Split, Location::Environment),
     ] {
         let fits =
             |case: &Case| case.situation.faults[0].kind == kind && case.answers[0].nodes.len() == 1;
@@ -106,10 +106,10 @@ fn each_action_cures_only_what_it_can_reach() {
         let case = cases.find(fits).expect("the numbers do not run out");
         let node = case.situation.faults[0].nodes[0];
         for (action, cures) in [
-            (Action::Restart(node), home == Home::Process),
-            (Action::RollBack, home == Home::Release),
-            (Action::Replace(node), home != Home::Release),
-            (Action::Escalate, home == Home::Environment),
+            (Action::Restart(node), home == Location::Process),
+            (Action::RollBack, home == Location::Release),
+            (Action::Replace(node), home != Location::Release),
+            (Action::Escalate, home == Location::Environment),
         ] {
             let mut investigation = Investigation::new(case.clone());
             _ = investigation.act(action);
@@ -203,7 +203,9 @@ fn two_faults_can_be_named_in_either_order() {
     for _ in 0..2 {
         right.reverse();
         let mut investigation = Investigation::new(case.clone());
-        right.iter().for_each(|diagnosis| investigation.diagnose(*diagnosis));
+        for diagnosis in &right {
+            investigation.diagnose(*diagnosis);
+        }
         assert!(Debrief::begin(&investigation).is_right());
     }
 }
@@ -217,7 +219,7 @@ fn the_age_of_a_deploy_does_not_tell_whether_it_is_guilty() {
     let deploys = situations.filter_map(|situation| {
         Some((
             situation.onset.since(situation.deploy?.at).0 / 1_000_000,
-            situation.faults[0].home == Home::Release,
+            situation.faults[0].location == Location::Release,
         ))
     });
     let deploys: Vec<(u64, bool)> = deploys.collect();

@@ -12,6 +12,7 @@ use crate::oncall::investigation::STEPS;
 use crate::oncall::mitigation::Action::{
     self, Escalate, Remove, Replace, Restart, Return, RollBack,
 };
+use crate::oncall::mitigation::TimedAction;
 use crate::oncall::observe::ledger::Stall;
 use crate::oncall::response::Flaw;
 use crate::oncall::risk::{self, Risk};
@@ -27,8 +28,8 @@ fn debrief(case: &Case, actions: &[Action]) -> Debrief {
 }
 
 fn marked(debrief: &Debrief) -> (Vec<Flaw>, Vec<Damage>) {
-    let own = debrief.comparison.own.expect("somebody played");
-    (debrief.comparison.flaws[own].clone(), debrief.real(own).damage.clone())
+    let own = debrief.comparison.learner.expect("somebody played");
+    (debrief.comparison.flaws[own].clone(), debrief.real_outcome(own).damage.clone())
 }
 
 fn flaws(case: &Case, actions: &[Action]) -> Vec<Flaw> {
@@ -90,9 +91,12 @@ fn a_silent_replica_is_not_erased_while_the_quorum_is_lost() {
     assert!(matches!(damage[..], [Damage::RiskedData(_) | Damage::LostWrites(_)]), "{damage:?}");
     let all = debrief(&case, &[]).comparison;
     let at = |action| {
-        all.outcomes[all.best].plan.iter().find(|it| it.1 == action).expect("it is a step").0
+        all.outcomes[all.best].plan.iter().find(|it| it.action == action).expect("it is a step").at
     };
-    assert!(at(Replace(node)) > at(Escalate) + Escalate.takes(), "the zone must have power first");
+    assert!(
+        at(Replace(node)) > at(Escalate) + Escalate.duration(),
+        "the zone must have power first"
+    );
 }
 
 #[test]
@@ -140,7 +144,7 @@ fn a_rebuild_comes_after_the_rollback_which_repairs_no_data() {
     let (case, node) = (case(8117), Node(0));
     assert_eq!(recommended(&case), [Remove(node), Escalate, RollBack, Replace(node)]);
     assert_eq!(flaws(&case, &[Escalate, RollBack]), [Flaw::Unfinished]);
-    assert!(!is_whole(&case, &vec![(case.arrival.now, RollBack)]));
+    assert!(!is_whole(&case, &vec![TimedAction { at: case.arrival.now, action: RollBack }]));
     assert_eq!(flaws(&case, &[Escalate, RollBack, Replace(node)]), []);
     assert_eq!(flaws(&case, &[Escalate, Replace(node), RollBack]), [Flaw::Premature(node)]);
 }

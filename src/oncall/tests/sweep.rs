@@ -13,9 +13,9 @@ use crate::oncall::case::fault::{Fault, Kind};
 use crate::oncall::damage::Damage;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::investigation::{Diagnosis, Investigation, STEPS};
-use crate::oncall::mitigation::{self, Action, Plan};
+use crate::oncall::mitigation::{self, Action, Plan, TimedAction};
 use crate::oncall::observe::run::Run;
-use crate::oncall::response::{self, Flaw, Yardsticks};
+use crate::oncall::response::{self, Baselines, Flaw};
 use crate::oncall::runbook::Step;
 use crate::oncall::scoring::{INCIDENT_LENGTH, Outcome};
 use crate::oncall::{Class, Node, System, risk, schedule};
@@ -51,13 +51,13 @@ pub(super) fn is_whole(case: &Case, plan: &Plan) -> bool {
     run.schedule(schedule::inputs(situation, plan));
     let sheds = plan
         .iter()
-        .filter(|(_, it)| *it == Action::Shed)
-        .map(|(at, _)| *at + mitigation::SHEDDING_TIME);
+        .filter(|timed| timed.action == Action::Shed)
+        .map(|timed| timed.at + mitigation::SHEDDING_TIME);
     let settled = sheds.chain(mitigation::completed_at(plan)).max().map(|at| at + Span::secs(5));
     run.advance_to((run.telemetry().paged_at + INCIDENT_LENGTH).max(settled.unwrap_or_default()));
     let is_healthy = |node| {
         let (pings, links) = (run.ping(node), run.ping_from_peers(node));
-        let is_reached = links.iter().all(|(_, pings)| pings.is_some_and(|it| it.missed() < 4));
+        let is_reached = links.iter().all(|link| link.answered.is_some_and(|it| it.missed() < 4));
         is_reached && pings.answered.missed() < 4 && pings.median < Some(Span::millis(100))
     };
     let is_harmed = run.telemetry().recent_traffic().is_harmed();
@@ -77,8 +77,8 @@ fn follow(case: &Case, steps: &[Step], (before, between): (usize, usize)) -> (In
         }
         let is_early = |game: &Investigation| {
             let seen = &game.dashboard;
-            let is_repairing = |(at, it): &(Instant, Action)| {
-                it.node().is_none() && seen.telemetry.now < *at + it.takes()
+            let is_repairing = |timed: &TimedAction| {
+                timed.action.node().is_none() && seen.telemetry.now < timed.completed_at()
             };
             match step.action {
                 Action::Return(_) => seen.actions.iter().any(is_repairing),
@@ -112,7 +112,8 @@ fn check_recommendation(debrief: &Debrief) -> Vec<String> {
                 | Kind::MonitorUnplugged
         )
     };
-    let must_escalate = debrief.real(0).wrong > 0 || faults.iter().any(|it| is_others(it.kind));
+    let must_escalate =
+        debrief.real_outcome(0).wrong_reads > 0 || faults.iter().any(|it| is_others(it.kind));
     let is_partitioned =
         |node| faults.iter().any(|it| it.kind == Kind::Split && it.nodes.contains(&node));
     let checks = [
@@ -122,7 +123,7 @@ fn check_recommendation(debrief: &Debrief) -> Vec<String> {
         ),
         (is_whole(case, &best.plan), "the best response does not restore service"),
         (
-            best.leftovers() == 0 && best.damage.is_empty(),
+            best.leftover_count() == 0 && best.damage.is_empty(),
             "the best response leaves something broken",
         ),
         (!best.harms_more(wait), "the best response is worse than waiting"),
@@ -146,19 +147,22 @@ fn check_recommendation(debrief: &Debrief) -> Vec<String> {
 
 fn check_paces(debrief: &Debrief) -> Vec<String> {
     let (case, all, mut wrong) = (&debrief.case, &debrief.comparison, Vec::new());
-    let (wait, best) = (debrief.real(0), debrief.real(all.best));
+    let (wait, best) = (debrief.real_outcome(0), debrief.real_outcome(all.best));
     let turn = case.number.get() as usize / 3;
     for pace in [(0, 0), PACES[turn % PACES.len()], PACES[(turn + 3) % PACES.len()]] {
         let (mut game, is_warned) = follow(case, &all.recommended, pace);
         let own = Outcome::of(case, &case.situation, game.dashboard.actions.clone());
-        let mut flaws =
-            response::flaws(&[&case.situation], &own, &Yardsticks { wait, best, plain: best });
+        let mut flaws = response::flaws(
+            &[&case.situation],
+            &own,
+            &Baselines { waiting: wait, best, repair_only: best },
+        );
         flaws.retain(|it| *it != Flaw::Slow || pace == (0, 0));
         if pace == (0, 0) && turn.is_multiple_of(4) {
             case.answers
                 .iter()
                 .for_each(|it| game.diagnose(Diagnosis { class: it.class, node: it.suspect }));
-            flaws.extend(Debrief::of(&game).comparison.own_flaws().expect("somebody played"));
+            flaws.extend(Debrief::of(&game).comparison.learner_flaws().expect("somebody played"));
         }
         if is_warned || !flaws.is_empty() || own.plan != best.plan && !is_whole(case, &own.plan) {
             wrong.push(format!("at the pace {pace:?}, warned: {is_warned}, {flaws:?} for {own:?}"));

@@ -1,9 +1,20 @@
-//! A design's defeat in words: the mechanism of each losing choice, and the run that shows it.
+//! Describes the run in which an attack defeated the learner's design, as plain data for the
+//! screen.
+//!
+//! The description is a chain from fault to error to failure. It starts from the lab's explanation
+//! of the run, and prefers the figures that were measured for the *losses*: the learner's choices
+//! that allowed the defeat.
+//!
+//! An *attack* is a set of faults, and the *brief* states the requirements. A `Breach` is the
+//! requirement that the run broke, and the `Postmortem` holds the run, its explanation and the
+//! losses.
+
+use itertools::Itertools;
 
 use crate::causes::Stage;
 use crate::design::Attack;
 use crate::design::evaluation::{Breach, Evaluation};
-use crate::design::postmortem::{Loss, Postmortem};
+use crate::design::postmortem::Postmortem;
 use crate::design::symptoms::Measurement;
 use crate::english;
 use crate::lab::Session;
@@ -23,111 +34,165 @@ const BIN: Span = Span::millis(1_000 / BINS_PER_SECOND as u64);
 /// The run of the worst defeat, with the explanation of the requirement that it broke.
 #[derive(Debug)]
 pub(crate) struct Defeat {
+    /// The seed and the time.
     pub moment: String,
+    /// The sentences for the first stage of the chain. `errors` and `failures` are the other two.
     pub faults: Vec<String>,
     pub errors: Vec<String>,
     pub failures: Vec<String>,
-    /// Each zone's label, and the state of each of its nodes with whether it is running.
-    pub zones: Vec<(String, Vec<(String, bool)>)>,
-    /// The requests that were served in time in each bin.
+    pub zones: Vec<Zone>,
+    /// The requests that were served in time in each bin, which is one bar of the chart.
     pub served: Vec<u32>,
+    /// The bin in which the fault began, if there was one.
     pub fault_bin: Option<usize>,
 }
 
+#[derive(Debug)]
+pub(crate) struct Zone {
+    /// Empty if all nodes are in one zone.
+    pub label: String,
+    pub nodes: Vec<NodeLabel>,
+}
+
+#[derive(Debug)]
+pub(crate) struct NodeLabel {
+    /// The node's name and its role or state, such as `n1 CRASHED`.
+    pub text: String,
+    pub is_up: bool,
+}
+
 impl Defeat {
+    /// Takes the chain from the lab's explanation, and then fills in or replaces each of its
+    /// stages.
     pub(super) fn of(postmortem: &Postmortem, attack: &Attack, breach: &Breach) -> Defeat {
-        let (session, run) = (&postmortem.session, Assessment::of(&postmortem.session));
-        let lines = postmortem.explanation.iter().flat_map(|(_, it)| &it.lines);
-        let [faults, mut errors, mut failures] =
-            [Stage::Fault, Stage::Error, Stage::Failure].map(|stage| {
-                lines
-                    .clone()
-                    .filter(|it| it.stage == stage)
-                    .map(|it| it.text.clone())
-                    .collect::<Vec<_>>()
-            });
+        let mut faults = explanation_lines(postmortem, Stage::Fault);
+        let mut errors = explanation_lines(postmortem, Stage::Error);
+        let mut failures = explanation_lines(postmortem, Stage::Failure);
+
+        if faults.is_empty() {
+            faults.push(default_fault(postmortem, attack));
+        }
+
+        // Make the failure stage state the broken requirement.
         match breach {
-            Breach::Slo(result) => failures = vec![english::sentence(&missed(result))],
-            // The error stays an error, as in the lab. The failure is the broken requirement.
+            Breach::Slo(result) => failures = vec![english::sentence(&describe_missed_slo(result))],
+            // The brief forbids an error that caused no failure. Leave the error in its stage, as
+            // the lab does, and name the broken requirement as the failure.
             Breach::Unexpected(property) if failures.is_empty() => {
                 let name = display_names::error_name(property);
                 failures.push(format!("The brief rules out this error: {name}."));
             }
-            _ if failures.is_empty() => failures.extend(errors.pop()),
+            // The explanation ends in an error, so show that last error as the failure.
+            Breach::Unsafe(_) if failures.is_empty() => failures.extend(errors.pop()),
             _ => {}
         }
-        // The lab reports two leaders, but the brief is about the election, and the old one is paused.
-        if let Some(Measurement::Election(after)) =
-            postmortem.losses().next().map(|it| &it.measurement)
+        // If the design lost through a needless election, say so. The lab would report two leaders,
+        // but the old leader is only paused, and the brief's requirement is about the election.
+        if let Some(loss) = postmortem.losses().next()
+            && let Measurement::Election(delay) = loss.measurement
         {
-            failures =
-                vec![format!("A needless election: a new leader after {}.", latency(*after))];
+            failures = vec![format!("A needless election: a new leader after {}.", latency(delay))];
         }
-        // A figure that was measured for the losing value is closer to the cause than the lab's steps.
-        let mut figures: Vec<String> =
-            postmortem.losses().filter_map(|it| measured(&it.measurement)).collect();
-        figures.dedup();
+
+        // Prefer the figures that were measured for the losses as the errors, because they are
+        // closer to the learner's choice than the lab's explanation is.
+        let figures: Vec<String> = postmortem
+            .losses()
+            .filter_map(|loss| describe_measurement(&loss.measurement))
+            .dedup()
+            .collect();
         if !figures.is_empty() {
             errors = figures;
+        } else if errors.is_empty() {
+            errors.push("No step lies in between.".to_owned());
         }
-        let is_slow_anyway =
-            |it: &Loss| matches!(it.measurement, Measurement::Latency(_) | Measurement::Fsync(_));
-        let no_fault = &match attack.class() {
-            None => "None was injected.".to_owned(),
-            Some(_) if postmortem.losses().all(is_slow_anyway) => {
-                "None is to blame: the design is too slow by itself.".to_owned()
-            }
-            Some(class) => format!("{} ({}).", attack.title, class.title()),
-        };
-        let or = |texts: Vec<String>, none: &str| {
-            if texts.is_empty() { vec![none.to_owned()] } else { texts }
-        };
-        let since = |bin: u64| run.counts_since(Instant(bin * BIN.0)).ok;
+
+        let session = &postmortem.session;
+        let assessment = Assessment::of(session);
         Defeat {
-            moment: format!("seed {}, at {}", session.seed(), instant(run.now)),
-            faults: or(faults, no_fault),
-            errors: or(errors, "No step lies in between."),
+            moment: format!("seed {}, at {}", session.seed(), instant(assessment.now)),
+            faults,
+            errors,
             failures,
             zones: zones(session),
-            served: (0..run.now.0.div_ceil(BIN.0)).map(|bin| since(bin) - since(bin + 1)).collect(),
-            fault_bin: run.fault().map(|it| (it.fault.at.0 / BIN.0) as usize),
+            served: served_per_bin(&assessment),
+            fault_bin: assessment.fault().map(|assessed| (assessed.fault.at.0 / BIN.0) as usize),
         }
     }
 }
 
-fn zones(session: &Session) -> Vec<(String, Vec<(String, bool)>)> {
-    let (scene, words) = (session.scene(), &session.scenario().protocol.entry().words);
-    let has_zones = scene.places.iter().any(|place| place.zone != scene.places[0].zone);
-    let mut zones: Vec<(String, Vec<(String, bool)>)> = Vec::new();
+/// Returns the sentences of the lab's explanation that are about one stage.
+fn explanation_lines(postmortem: &Postmortem, stage: Stage) -> Vec<String> {
+    let Some((_, explanation)) = &postmortem.explanation else { return Vec::new() };
+    explanation
+        .lines
+        .iter()
+        .filter(|line| line.stage == stage)
+        .map(|line| line.text.clone())
+        .collect()
+}
+
+/// Describes the fault if the lab's explanation names none.
+fn default_fault(postmortem: &Postmortem, attack: &Attack) -> String {
+    let Some(class) = attack.class() else { return "None was injected.".to_owned() };
+    // Do not blame the attack if every loss is a slowness that needs no fault.
+    let is_slow_anyway = postmortem
+        .losses()
+        .all(|loss| matches!(loss.measurement, Measurement::Latency(_) | Measurement::Fsync(_)));
+    if is_slow_anyway {
+        return "None is to blame: the design is too slow by itself.".to_owned();
+    }
+    format!("{} ({}).", attack.title, class.title())
+}
+
+/// Counts the requests served in each bin, as the difference of the counts since its start and end.
+fn served_per_bin(assessment: &Assessment<'_>) -> Vec<u32> {
+    let served_since = |bin: u64| assessment.counts_since(Instant(bin * BIN.0)).ok;
+    let bins = assessment.now.0.div_ceil(BIN.0);
+    (0..bins).map(|bin| served_since(bin) - served_since(bin + 1)).collect()
+}
+
+/// Groups the nodes by zone, in the order in which the zones first appear.
+fn zones(session: &Session) -> Vec<Zone> {
+    let scene = session.scene();
+    let terminology = &session.scenario().protocol.entry().words;
+    let has_zones = !scene.places.iter().map(|place| &place.zone).all_equal();
+
+    let mut zones: Vec<Zone> = Vec::new();
     for (node, place) in scene.nodes.iter().zip(scene.places.iter()) {
         let state = match node.life {
-            ProcessState::Up => words.role(node.glance.role).to_string(),
+            ProcessState::Up => terminology.role(node.glance.role).to_string(),
             ProcessState::Paused => "PAUSED".to_owned(),
             ProcessState::Down => "CRASHED".to_owned(),
         };
+        let node_label = NodeLabel {
+            text: format!("{} {state}", node.address),
+            is_up: node.life == ProcessState::Up,
+        };
+
         let label = if has_zones { format!("zone {}  ", place.zone) } else { String::new() };
-        let entry = (format!("{} {state}", node.address), node.life == ProcessState::Up);
-        match zones.iter_mut().find(|(other, _)| *other == label) {
-            Some((_, nodes)) => nodes.push(entry),
-            None => zones.push((label, vec![entry])),
+        match zones.iter_mut().find(|zone| zone.label == label) {
+            Some(zone) => zone.nodes.push(node_label),
+            None => zones.push(Zone { label, nodes: vec![node_label] }),
         }
     }
     zones
 }
 
-/// Gives the mechanism of each choice that lost, but not the values that would be right.
+/// Names the attack, and says how each of the learner's choices allowed the defeat. It does not
+/// reveal the values that would pass.
 pub(super) fn blame(evaluation: &Evaluation, attack: usize, postmortem: &Postmortem) -> String {
-    let (brief, settings) = (evaluation.brief, evaluation.brief.settings(&evaluation.design));
-    let losses =
-        postmortem.losses().map(|it| format!("With {}, {}.", settings[it.option], it.mechanism));
-    format!(
-        "It lost in \"{}\". {}",
-        brief.attacks[attack].title,
-        losses.collect::<Vec<_>>().join(" ")
-    )
+    let brief = evaluation.brief;
+    let settings = brief.settings(&evaluation.design);
+    let mechanisms = postmortem
+        .losses()
+        .map(|loss| format!("With {}, {}.", settings[loss.option], loss.mechanism))
+        .join(" ");
+    format!("It lost in \"{}\". {mechanisms}", brief.attacks[attack].title)
 }
 
-fn measured(measurement: &Measurement) -> Option<String> {
+/// Returns a sentence for the error stage, or `None` if the measurement adds nothing to it.
+fn describe_measurement(measurement: &Measurement) -> Option<String> {
     Some(match measurement {
         Measurement::Nodes { left: 0, needed, .. } => {
             format!("No sound node is left, and the protocol needs {needed}.")
@@ -186,19 +251,26 @@ fn measured(measurement: &Measurement) -> Option<String> {
     })
 }
 
-fn missed(result: &ObjectiveResult) -> String {
+/// Says what was measured for a missed SLO, and what was required.
+fn describe_missed_slo(result: &ObjectiveResult) -> String {
     let within =
-        result.within.map(|limit| format!(" within {}", format_exact(limit))).unwrap_or_default();
-    let window =
-        result.window.as_ref().map(|it| service_levels::window(it) + ", ").unwrap_or_default();
-    let (measured, limit) = (service_levels::measured(result), service_levels::limit(result));
+        result.within.map(|bound| format!(" within {}", format_exact(bound))).unwrap_or_default();
+    let window = result
+        .window
+        .as_ref()
+        .map(|window| service_levels::window(window) + ", ")
+        .unwrap_or_default();
+    let measured = service_levels::measured(result);
+    let limit = service_levels::limit(result);
     let whose =
         if result.group == "all" { "the".to_owned() } else { format!("{}'s", result.group) };
-    match (result.indicator, result.measured) {
-        (Indicator::Success, Some(_)) => {
+
+    let is_measured = result.measured.is_some();
+    match result.indicator {
+        Indicator::Success if is_measured => {
             format!("{window}{measured} of {whose} requests succeeded{within} (required: {limit})")
         }
-        (Indicator::Goodput, Some(_)) => {
+        Indicator::Goodput if is_measured => {
             format!("{window}{measured} succeeded{within} (required: {limit})")
         }
         _ => service_levels::describe_objective(result),

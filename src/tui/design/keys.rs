@@ -1,4 +1,11 @@
-//! What each command does on the design screen.
+//! What each command does on the design screen, and which commands it offers.
+//!
+//! The screen shows either the list of briefs (design challenges) or one open brief. Each handler
+//! returns its requests to the application, or `None` if the command does not apply.
+//!
+//! `Designer::perform` handles the commands that work everywhere, and passes the others down: to
+//! `perform_in_list`, or to `perform_in_brief`, then `Challenge::perform`, then `perform_in_form`.
+//! An *offer* is a command that the screen lists as available, with its label and description.
 
 use super::{Challenge, Designer, Page, pages};
 use crate::design::attempt::Attempt;
@@ -19,41 +26,63 @@ impl Designer {
         command: Command,
         context: &Context<'_>,
     ) -> Option<Vec<Request>> {
-        let (last, is_wide) = (self.challenges.len() - 1, context.size.0 >= pages::WIDE);
-        let challenge = &mut self.challenges[self.selected];
-        let has_form = challenge.has_form(context);
-        let step = isize::from(command == Command::DOWN) - isize::from(command == Command::UP);
         match command {
-            Command::Glossary if self.is_open && has_form => {
-                let option = &challenge.brief.options[challenge.option];
-                return Some(vec![Request::Glossary(option.about.clone())]);
-            }
-            Command::Glossary => return Some(vec![Request::Glossary(String::new())]),
+            Command::Glossary => return Some(vec![Request::Glossary(self.glossary_text(context))]),
             Command::PAGE_UP => self.scroll_by(-PAGE_ROWS, context),
             Command::PAGE_DOWN => self.scroll_by(PAGE_ROWS, context),
-            Command::BACK if !self.is_open => return Some(vec![Request::Home]),
-            Command::OPEN if !self.is_open => self.is_open = true,
-            _ if !self.is_open && step != 0 => {
-                self.selected = self.selected.saturating_add_signed(step).min(last);
+            _ if self.is_open => return self.perform_in_brief(command, context),
+            _ => return self.perform_in_list(command),
+        }
+        Some(Vec::new())
+    }
+
+    /// Returns the text whose terms the glossary should explain: that of the option under the
+    /// cursor.
+    fn glossary_text(&self, context: &Context<'_>) -> String {
+        match self.open_challenge() {
+            Some(challenge) if challenge.shows_form(context) => {
+                challenge.brief.options[challenge.option].about.clone()
             }
-            _ if !self.is_open => return None,
-            Command::BACK if challenge.page == Page::Results && !is_wide => {
+            _ => String::new(),
+        }
+    }
+
+    fn perform_in_list(&mut self, command: Command) -> Option<Vec<Request>> {
+        match command {
+            Command::BACK => return Some(vec![Request::Home]),
+            Command::OPEN => self.is_open = true,
+            Command::UP => self.selected = self.selected.saturating_sub(1),
+            Command::DOWN => self.selected = (self.selected + 1).min(self.challenges.len() - 1),
+            _ => return None,
+        }
+        Some(Vec::new())
+    }
+
+    fn perform_in_brief(
+        &mut self,
+        command: Command,
+        context: &Context<'_>,
+    ) -> Option<Vec<Request>> {
+        let is_last_brief = self.selected + 1 == self.challenges.len();
+        let challenge = &mut self.challenges[self.selected];
+        let shows_form = challenge.shows_form(context);
+        match command {
+            // On a narrow screen the results are a page of their own, so go back to the form first.
+            Command::BACK if challenge.page == Page::Results && !is_wide(context) => {
                 challenge.page = Page::Form;
             }
             Command::BACK => self.is_open = false,
             Command::NextBrief if challenge.has_passed => {
-                (self.is_open, self.selected) =
-                    (self.selected < last, (self.selected + 1).min(last));
+                if is_last_brief {
+                    self.is_open = false;
+                } else {
+                    self.selected += 1;
+                }
             }
             Command::OpenLab => return self.open_in_lab(context),
-            Command::StepBack if challenge.page == Page::Answer => challenge.page = Page::Question,
-            Command::StepBack if has_form => challenge.page = Page::Answer,
-            Command::StepBack => return None,
-            _ if step != 0 && has_form => {
-                let moved = challenge.option.saturating_add_signed(step);
-                challenge.option = moved.min(challenge.brief.options.len() - 1);
-            }
-            _ if step != 0 => self.scroll_by(step, context),
+            // In the form, Up and Down choose an option. On any other page they scroll.
+            Command::UP if !shows_form => self.scroll_by(-1, context),
+            Command::DOWN if !shows_form => self.scroll_by(1, context),
             _ => return challenge.perform(command, context),
         }
         Some(Vec::new())
@@ -61,9 +90,10 @@ impl Designer {
 
     fn open_in_lab(&self, context: &Context<'_>) -> Option<Vec<Request>> {
         let (session, name) = self.defeating_run()?;
-        let (session, back) = (Box::new(session.clone()), context.hints().name(Command::BACK));
+        let session = Box::new(session.clone());
+        let back = context.hints().name(Command::BACK);
         let notice = format!("The run at the moment of the defeat. {back} returns to your design.");
-        Some(vec![Request::Open(Start::Replay { session, name }), Request::Say(notice)])
+        Some(vec![Request::Open(Start::Replay { session, name }), Request::Notify(notice)])
     }
 }
 
@@ -73,54 +103,78 @@ impl Commands for Designer {
     }
 
     fn offers(&self, context: &Context<'_>) -> Vec<Offer> {
-        let enter = |label, says| Offer::new(&[Command::OPEN], label, says);
-        let scroll = Offer::new(&UP_DOWN, "scroll", "Scrolls the page.");
-        let mut offers = match self.open() {
-            None => vec![
+        let Some(challenge) = self.open_challenge() else {
+            return vec![
                 Offer::new(&UP_DOWN, "choose", "Chooses a brief."),
-                enter("open", "Opens the brief."),
-            ],
-            Some(it) if it.page == Page::Question => vec![
-                Offer::new(&CLASSES, "choose", "Chooses a failure class, or takes it back."),
-                enter("check", "Checks your choice of classes."),
-                scroll,
-            ],
-            Some(it) if it.page == Page::Answer => vec![enter("design", "Opens the form."), scroll],
-            Some(it) if it.has_form(context) => vec![
-                Offer::new(&UP_DOWN, "option", "Chooses an option."),
-                Offer::new(&LEFT_RIGHT, "change", "Changes the option."),
-                enter("test", "Attacks your design, and shows the results."),
-            ],
-            Some(_) => vec![scroll, enter("change", "Returns to the form.")],
+                enter_offer("open", "Opens the brief."),
+            ];
         };
-        if self.open().is_some_and(|it| it.classes.is_empty()) {
-            offers.retain(|it| it.commands != [Command::OPEN]);
+        let mut offers = challenge.page_offers(context);
+        // Enter cannot check the answer until the learner has chosen a failure class.
+        if challenge.classes.is_empty() {
+            offers.retain(|offer| offer.commands != [Command::OPEN]);
         }
-        if let Some(it) = self.open().filter(|it| matches!(it.page, Page::Form | Page::Results)) {
-            if context.size.0 < pages::WIDE {
-                let says = "Switches between the form and the attacks.";
-                offers.push(Offer::new(&[SWITCH], "form or attacks", says));
-            }
-            offers.push(Offer::of(Command::Hint, "hint"));
-            let in_lab =
-                Offer::new(&[Command::OpenLab], "lab", "Opens the run that defeated your design.");
-            offers.extend(self.defeating_run().map(|_| in_lab));
-            offers.extend(it.next_label().map(|label| Offer::of(Command::NextBrief, label)));
+        if challenge.is_on_question() {
+            return offers;
         }
 
+        if !is_wide(context) {
+            let description = "Switches between the form and the attacks.";
+            offers.push(Offer::new(&[SWITCH], "form or attacks", description));
+        }
+        offers.push(Offer::of(Command::Hint, "hint"));
+        if self.defeating_run().is_some() {
+            let description = "Opens the run that defeated your design.";
+            offers.push(Offer::new(&[Command::OpenLab], "lab", description));
+        }
+        if let Some(label) = challenge.next_label() {
+            offers.push(Offer::of(Command::NextBrief, label));
+        }
         offers
     }
 }
 
+fn enter_offer(label: &'static str, description: &'static str) -> Offer {
+    Offer::new(&[Command::OPEN], label, description)
+}
+
+/// Returns whether the form and the results are side by side.
+fn is_wide(context: &Context<'_>) -> bool {
+    let (width, _) = context.size;
+    width >= pages::WIDE
+}
+
 impl Challenge {
-    fn has_form(&self, context: &Context<'_>) -> bool {
-        self.page == Page::Form || self.page == Page::Results && context.size.0 >= pages::WIDE
+    fn shows_form(&self, context: &Context<'_>) -> bool {
+        self.page == Page::Form || (self.page == Page::Results && is_wide(context))
     }
 
+    /// Lists the commands that are specific to the current page.
+    fn page_offers(&self, context: &Context<'_>) -> Vec<Offer> {
+        let scroll = Offer::new(&UP_DOWN, "scroll", "Scrolls the page.");
+        match self.page {
+            Page::Question => vec![
+                Offer::new(&CLASSES, "choose", "Chooses a failure class, or takes it back."),
+                enter_offer("check", "Checks your choice of classes."),
+                scroll,
+            ],
+            Page::Answer => vec![enter_offer("design", "Opens the form."), scroll],
+            Page::Results if !is_wide(context) => {
+                vec![scroll, enter_offer("change", "Returns to the form.")]
+            }
+            Page::Form | Page::Results => vec![
+                Offer::new(&UP_DOWN, "option", "Chooses an option."),
+                Offer::new(&LEFT_RIGHT, "change", "Changes the option."),
+                enter_offer("test", "Attacks your design, and shows the results."),
+            ],
+        }
+    }
+
+    /// Handles a command on the current page. Enter (`OPEN`) leads from the question about failure
+    /// classes to its answer, the form and the results.
     fn perform(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        let has_form = self.has_form(context);
         match (self.page, command) {
-            (Page::Question, Command::Action(Action::Class(digit))) => self.toggle(digit),
+            (Page::Question, Command::Action(Action::Class(digit))) => self.toggle_class(digit),
             (Page::Question, Command::OPEN) if self.classes.is_empty() => {
                 let keys = context.hints().hint(&CLASSES);
                 return Some(say(format!(
@@ -128,50 +182,66 @@ impl Challenge {
                 )));
             }
             (Page::Question, Command::OPEN) => self.page = Page::Answer,
-            (Page::Question, _) => return None,
-            (_, Command::OPEN) if !has_form => self.page = Page::Form,
-            (Page::Answer, _) => return None,
-            (_, Command::OPEN) => self.test(),
-            (_, Command::LEFT) if has_form => self.change(-1),
-            (_, Command::RIGHT) if has_form => self.change(1),
+            (Page::Answer, Command::OPEN) => self.page = Page::Form,
+            (Page::Answer, Command::StepBack) => self.page = Page::Question,
+            (Page::Question | Page::Answer, _) => return None,
+
             (Page::Form, SWITCH) => self.page = Page::Results,
             (Page::Results, SWITCH) => self.page = Page::Form,
-            (_, Command::Hint) => {
-                let hints = &self.brief.hints;
-                let index = self.hints_shown % hints.len();
-                self.hints_shown += 1;
-                return Some(say(format!(
-                    "Hint {} of {}: {}",
-                    index + 1,
-                    hints.len(),
-                    hints[index]
-                )));
-            }
+            (_, Command::Hint) => return Some(say(self.next_hint())),
+            _ if self.shows_form(context) => return self.perform_in_form(command),
+            // Only the results page of a narrow screen gets here.
+            (_, Command::OPEN) => self.page = Page::Form,
             _ => return None,
         }
         Some(Vec::new())
     }
 
-    fn toggle(&mut self, digit: char) {
-        let class = Class::from_digit(digit);
-        match self.classes.iter().position(|chosen| Some(*chosen) == class) {
-            Some(index) => _ = self.classes.remove(index),
-            None => self.classes.extend(class),
+    fn perform_in_form(&mut self, command: Command) -> Option<Vec<Request>> {
+        match command {
+            Command::OPEN => self.test(),
+            Command::StepBack => self.page = Page::Answer,
+            Command::UP => self.option = self.option.saturating_sub(1),
+            Command::DOWN => self.option = (self.option + 1).min(self.brief.options.len() - 1),
+            Command::LEFT => self.change_value(-1),
+            Command::RIGHT => self.change_value(1),
+            _ => return None,
+        }
+        Some(Vec::new())
+    }
+
+    fn toggle_class(&mut self, digit: char) {
+        let Some(class) = Class::from_digit(digit) else { return };
+        if self.classes.contains(&class) {
+            self.classes.retain(|chosen| *chosen != class);
+        } else {
+            self.classes.push(class);
         }
     }
 
-    fn change(&mut self, by: isize) {
-        let last = self.brief.options[self.option].values.len() - 1;
-        let value = self.design.0[self.option].saturating_add_signed(by).min(last);
-        (self.design, self.page) = (self.design.with(self.option, value), Page::Form);
+    /// Returns the next hint. After the last, they start again.
+    fn next_hint(&mut self) -> String {
+        let hints = &self.brief.hints;
+        let index = self.hints_shown % hints.len();
+        self.hints_shown += 1;
+        format!("Hint {} of {}: {}", index + 1, hints.len(), hints[index])
     }
 
+    /// Gives the option under the cursor its previous or next value.
+    fn change_value(&mut self, offset: isize) {
+        let last = self.brief.options[self.option].values.len() - 1;
+        let value = &mut self.design.0[self.option];
+        *value = value.saturating_add_signed(offset).min(last);
+        self.page = Page::Form;
+    }
+
+    /// Shows the results, and begins a new attempt if the design has changed.
     fn test(&mut self) {
         self.page = Page::Results;
         if !self.is_tested() {
             self.attempts += 1;
-            (self.attempt, self.report) =
-                (Some(Attempt::new(self.brief, self.design.clone())), None);
+            self.attempt = Some(Attempt::new(self.brief, self.design.clone()));
+            self.report = None;
         }
     }
 }

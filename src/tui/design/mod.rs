@@ -1,4 +1,8 @@
-//! The design screen: a list of briefs, and for each a question, a form and the results of a test.
+//! The design screen: a list of *briefs*, each of which describes a system to design.
+//!
+//! For a brief, the learner first says which failure classes it implies. They then choose a design
+//! in a form, and test it against the brief's *attacks*, which are sets of faults. `crate::design`
+//! does the simulation.
 
 mod defeat;
 mod form;
@@ -12,6 +16,7 @@ pub(crate) mod text;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use self::pages::PageRows;
 use self::text::Report;
 use super::input::command::Command;
 use super::screen_context::Context;
@@ -28,6 +33,7 @@ use crate::oncall::Class;
 enum Page {
     /// The learner says which failure classes the brief implies.
     Question,
+    /// The same page, with the answer marked.
     Answer,
     Form,
     /// The attacks. A wide screen shows them beside the form, on both pages.
@@ -39,13 +45,14 @@ enum Page {
 struct Challenge {
     brief: &'static Brief,
     page: Page,
+    /// The failure classes that the learner has chosen.
     classes: Vec<Class>,
     design: Design,
     /// The option under the cursor.
     option: usize,
     attempts: usize,
     hints_shown: usize,
-    /// Whether any attempt of this sitting has passed.
+    /// Whether any attempt has passed since the screen was opened.
     has_passed: bool,
     attempt: Option<Attempt>,
     /// The latest attempt in words, once it is decided.
@@ -73,6 +80,16 @@ impl Challenge {
         self.attempt.as_ref().is_some_and(|attempt| attempt.evaluation.design == self.design)
     }
 
+    /// Returns whether the learner has changed or tested the design.
+    fn is_begun(&self) -> bool {
+        self.attempts > 0 || self.design != self.brief.first_design()
+    }
+
+    /// Returns whether the page is the question or its answer, which come before the form.
+    fn is_on_question(&self) -> bool {
+        matches!(self.page, Page::Question | Page::Answer)
+    }
+
     /// Returns the label of the key that leaves this brief, once a design has passed.
     fn next_label(&self) -> Option<&'static str> {
         let is_last = self.brief.number() + 1 == design::all().len();
@@ -80,12 +97,23 @@ impl Challenge {
     }
 }
 
+/// What the screen shows. When this changes, it scrolls back to the top.
+#[derive(PartialEq)]
+struct Location {
+    is_open: bool,
+    brief: usize,
+    page: Page,
+}
+
+/// The design screen, with the learner's work on every brief.
 #[derive(Debug)]
 pub(crate) struct Designer {
     challenges: Vec<Challenge>,
     /// The brief that is open, or under the cursor of the list.
     selected: usize,
+    /// Whether the screen shows the selected brief rather than the list.
     is_open: bool,
+    /// The saved best cost of each brief, stored in the format of a lesson's progress.
     progress: LessonProgress,
     scroll: usize,
 }
@@ -93,22 +121,34 @@ pub(crate) struct Designer {
 impl Designer {
     /// Opens `brief`, or else the list at the first brief that `progress` has no result for.
     pub fn new(brief: Option<&Brief>, progress: LessonProgress) -> Designer {
-        let next = design::all().iter().find(|it| records::best_cost(&progress, it).is_none());
+        let first_unsolved =
+            design::all().iter().find(|brief| records::best_cost(&progress, brief).is_none());
         Designer {
             challenges: design::all().iter().map(Challenge::new).collect(),
-            selected: brief.or(next).map_or(0, Brief::number),
+            selected: brief.or(first_unsolved).map_or(0, Brief::number),
             is_open: brief.is_some(),
             progress,
             scroll: 0,
         }
     }
 
+    /// Opens a brief, and keeps any earlier work on it.
     pub fn show(&mut self, brief: &Brief) {
-        (self.selected, self.is_open, self.scroll) = (brief.number(), true, 0);
+        self.selected = brief.number();
+        self.is_open = true;
+        self.scroll = 0;
     }
 
-    fn open(&self) -> Option<&Challenge> {
-        self.challenges.get(self.selected).filter(|_| self.is_open)
+    fn open_challenge(&self) -> Option<&Challenge> {
+        if self.is_open { self.challenges.get(self.selected) } else { None }
+    }
+
+    fn location(&self) -> Location {
+        Location {
+            is_open: self.is_open,
+            brief: self.selected,
+            page: self.challenges[self.selected].page,
+        }
     }
 
     /// Tests the design until that is done or the frame must be drawn. Returns the progress to
@@ -119,23 +159,29 @@ impl Designer {
         }
         let challenge = &mut self.challenges[self.selected];
         let attempt = challenge.attempt.as_mut()?;
+        // An attempt is decided once its verdict is known, but may need more steps after that. Take
+        // at least one step, so that it advances even if the frame has no time left.
         let was_decided = attempt.is_decided();
         attempt.step();
         while !attempt.is_complete() && !out_of_time() {
             attempt.step();
         }
         challenge.report = attempt.is_decided().then(|| Report::of(attempt));
+
         let is_new_pass = !was_decided && attempt.is_decided() && attempt.evaluation.passes();
-        let result =
-            is_new_pass.then(|| records::passed(challenge.brief, attempt.evaluation.cost()))?;
+        if !is_new_pass {
+            return None;
+        }
+        let result = records::passed(challenge.brief, attempt.evaluation.cost());
         challenge.has_passed = true;
+        // Merge the result into this screen's copy of the progress.
         self.progress.go_on(result.clone());
         Some(result)
     }
 
     /// Returns the run that defeated the latest attempt, and a name for it.
     fn defeating_run(&self) -> Option<(&Session, String)> {
-        let challenge = self.open()?;
+        let challenge = self.open_challenge()?;
         let session = challenge.attempt.as_ref()?.defeating_run()?;
         Some((session, format!("design {}", challenge.brief.name)))
     }
@@ -147,17 +193,16 @@ impl Screen for Designer {
     }
 
     fn unsaved_work(&self) -> Option<&'static str> {
-        // Of a brief that is passed, the result is saved.
-        let is_begun = |it: &Challenge| it.attempts > 0 || it.design != it.brief.first_design();
-        let has_work = self.challenges.iter().any(|it| is_begun(it) && !it.has_passed);
+        // Once a design has passed, its result is saved.
+        let has_work =
+            self.challenges.iter().any(|challenge| challenge.is_begun() && !challenge.has_passed);
         has_work.then_some("Your design hasn't passed yet, and will be lost.")
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        let place = |it: &Designer| (it.is_open, it.selected, it.challenges[it.selected].page);
-        let before = place(self);
+        let before = self.location();
         let requests = self.perform(command, context);
-        if place(self) != before {
+        if self.location() != before {
             self.scroll = 0;
         }
         requests
@@ -168,7 +213,8 @@ impl Screen for Designer {
     }
 
     fn is_busy(&self) -> bool {
-        self.open().and_then(|it| it.attempt.as_ref()).is_some_and(|it| !it.is_complete())
+        let attempt = self.open_challenge().and_then(|challenge| challenge.attempt.as_ref());
+        attempt.is_some_and(|attempt| !attempt.is_complete())
     }
 
     fn work(
@@ -176,20 +222,25 @@ impl Screen for Designer {
         context: &Context<'_>,
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Vec<Request> {
-        let save = |result| (context.options.keep)(records::PROGRESS_NAME, &result).err();
         let Some(result) = self.test_design(out_of_time) else { return Vec::new() };
-        save(result).map(Request::Say).into_iter().chain([Request::Saved]).collect()
+        let save_progress = &context.options.keep;
+        // `Saved` makes the home screen rebuild its entries. It is sent even if saving fails.
+        match save_progress(records::PROGRESS_NAME, &result) {
+            Ok(()) => vec![Request::Saved],
+            Err(message) => vec![Request::Notify(message), Request::Saved],
+        }
     }
 
-    fn aloud(&self) -> String {
-        let Some(it) = self.open() else {
+    fn screen_reader_text(&self) -> String {
+        let Some(challenge) = self.open_challenge() else {
             return self.challenges[self.selected].brief.title.clone();
         };
-        match (it.page, &it.report) {
-            (Page::Question | Page::Answer, _) => it.brief.description.clone(),
+        let brief = challenge.brief;
+        match (challenge.page, &challenge.report) {
+            (Page::Question | Page::Answer, _) => brief.description.clone(),
             (Page::Results, Some(report)) => report.summary.join(" "),
             (Page::Results, None) => "Please wait.".to_owned(),
-            (Page::Form, _) => it.brief.settings(&it.design).swap_remove(it.option),
+            (Page::Form, _) => brief.settings(&challenge.design).swap_remove(challenge.option),
         }
     }
 
@@ -201,17 +252,16 @@ impl Screen for Designer {
         drawn: &mut Drawn,
     ) -> usize {
         let mut frame = Frame::new("Design", context, area, buf);
-        let parts = match self.open() {
+        let PageRows { header, body, footer } = match self.open_challenge() {
             None => pages::list(&frame, self),
-            Some(it) if matches!(it.page, Page::Question | Page::Answer) => {
-                pages::question(&frame, it)
-            }
-            Some(it) => {
-                pages::workbench(&mut frame, it, records::best_cost(&self.progress, it.brief))
+            Some(challenge) if challenge.is_on_question() => pages::question(&frame, challenge),
+            Some(challenge) => {
+                let best_cost = records::best_cost(&self.progress, challenge.brief);
+                pages::form_and_results(&mut frame, challenge, best_cost)
             }
         };
-        let hidden = frame.draw_scrolled((parts.0, &parts.1, parts.2), self.scroll);
+        let hidden_rows = frame.draw_scrolled(header, &body, footer, self.scroll);
         context.add_buttons(frame.buttons, drawn);
-        hidden
+        hidden_rows
     }
 }

@@ -1,108 +1,171 @@
-//! Draws the attacks, and the run that defeats a design or what each choice achieved.
+//! Draws the results of testing a design: the outcome of each attack (a set of faults), and then
+//! either the run that defeats the design or what each of its choices achieved.
 
 use unicode_width::UnicodeWidthStr;
 
 use super::Challenge;
-use super::defeat::{BINS_PER_SECOND, Defeat};
-use super::text;
-use crate::design::evaluation::SEEDS;
+use super::defeat::{BINS_PER_SECOND, Defeat, Zone};
+use super::text::{self, Report};
+use crate::design::evaluation::{Progress, SEEDS};
 use crate::lab::text::typography::bar_cell;
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The width of an attack's result.
-const RESULT: usize = 8;
+/// The width of an attack's result, such as `✓ 3 of 3`.
+const RESULT_WIDTH: usize = 8;
+/// The space between two columns.
+const GAP: usize = 2;
+/// The chart gets one row for this many rows of the screen.
+const SCREEN_ROWS_PER_CHART_ROW: u16 = 16;
 
-pub(super) fn attacks<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Vec<Row<'a>> {
-    let evaluation = it.attempt.as_ref().map(|attempt| &attempt.evaluation);
-    let note = match evaluation {
-        Some(_) if !it.is_tested() => format!("on attempt {}, before your changes", it.attempts),
-        _ => format!("{SEEDS} seeds each"),
+/// Draws the table of attacks, with a progress bar while they are running.
+pub(super) fn attacks<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Vec<Row<'a>> {
+    // If the learner has edited the design since its test, say that the results are out of date.
+    let note = if challenge.attempt.is_some() && !challenge.is_tested() {
+        format!("on attempt {}, before your changes", challenge.attempts)
+    } else {
+        format!("{SEEDS} seeds each")
     };
     let mut rows = vec![frame.heading("THE ATTACKS", &[&note], frame.width())];
-    let attacks = &it.brief.attacks;
-    let left = attacks.iter().map(|attack| text::class(attack).width()).max().unwrap_or(0) + 2;
-    let longest = attacks.iter().map(|attack| attack.title.width()).max().unwrap_or(0);
-    let middle = longest.min(frame.width().saturating_sub(left + RESULT + 2)).max(1);
-    for (index, attack) in attacks.iter().enumerate() {
-        let mut result = evaluation.map(|evaluation| text::result(evaluation, index));
-        let mut class = Some(text::class(attack));
-        for line in wrapped(&attack.title, middle) {
-            let row = frame.row().say(StyleRole::Active, padded(class.take().unwrap_or(""), left));
-            let (style, result) = result.take().unwrap_or((StyleRole::Text, String::new()));
-            rows.push(row.say(StyleRole::Text, padded(&line, middle + 2)).say(style, result));
-        }
-    }
-    if let Some(evaluation) = evaluation.filter(|_| it.report.is_none()) {
-        let (done, all) = evaluation.progress();
-        rows.push(
-            frame.progress((done, all)).say(StyleRole::Text, format!(" {done} of {all} runs")),
-        );
+    rows.extend(attack_table(frame, challenge));
+
+    if let Some(attempt) = &challenge.attempt
+        && challenge.report.is_none()
+    {
+        let Progress { done, total } = attempt.evaluation.progress();
+        let label = format!(" {done} of {total} runs");
+        rows.push(frame.progress((done, total)).say(StyleRole::Text, label));
     }
     rows
 }
 
-pub(super) fn chain<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Vec<Row<'a>> {
-    let defeat = it.report.as_ref().and_then(|report| report.defeat.as_ref());
-    defeat.map(|it| frame.chain([&it.faults, &it.errors, &it.failures])).unwrap_or_default()
+/// Draws each attack's failure class, title and result. A long title wraps onto further rows.
+fn attack_table<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Vec<Row<'a>> {
+    let attacks = &challenge.brief.attacks;
+    let class_width =
+        attacks.iter().map(|attack| text::class(attack).width()).max().unwrap_or(0) + GAP;
+    let longest_title = attacks.iter().map(|attack| attack.title.width()).max().unwrap_or(0);
+    let available = frame.width().saturating_sub(class_width + RESULT_WIDTH + GAP);
+    let title_width = longest_title.min(available).max(1);
+
+    let mut rows = Vec::new();
+    for (index, attack) in attacks.iter().enumerate() {
+        for (line_index, title) in wrapped(&attack.title, title_width).iter().enumerate() {
+            let is_first_line = line_index == 0;
+            let class = if is_first_line { text::class(attack) } else { "" };
+            let (result_style, result) = match &challenge.attempt {
+                Some(attempt) if is_first_line => text::result(&attempt.evaluation, index),
+                _ => (StyleRole::Text, String::new()),
+            };
+            let row = frame
+                .row()
+                .say(StyleRole::Active, padded(class, class_width))
+                .say(StyleRole::Text, padded(title, title_width + GAP))
+                .say(result_style, result);
+            rows.push(row);
+        }
+    }
+    rows
 }
 
-pub(super) fn details<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Vec<Row<'a>> {
-    let Some(report) = &it.report else { return Vec::new() };
+/// Draws the chain from fault to error to failure, if the design was defeated.
+pub(super) fn chain<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Vec<Row<'a>> {
+    let Some(Report { defeat: Some(defeat), .. }) = &challenge.report else { return Vec::new() };
+    frame.chain([&defeat.faults, &defeat.errors, &defeat.failures])
+}
+
+/// Draws the run that defeated the design, or else what each choice achieved.
+pub(super) fn details<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Vec<Row<'a>> {
+    let Some(report) = &challenge.report else { return Vec::new() };
     if let Some(defeat) = &report.defeat {
-        return run(frame, defeat);
+        return defeating_run(frame, defeat);
     }
+
+    // The design survived. A credit says what one choice achieved, and finding the credits takes
+    // further runs, so show their progress until they are complete.
     let mut rows =
         vec![frame.heading("WHAT EACH CHOICE DID", &["found by removing it"], frame.width())];
-    let credits = it.attempt.as_ref().and_then(|attempt| attempt.credits());
-    if let Some(credits) = credits.filter(|credits| !credits.is_complete()) {
-        rows.push(frame.progress(credits.progress()));
+    if let Some(attempt) = &challenge.attempt
+        && let Some(credits) = attempt.credits()
+        && !credits.is_complete()
+    {
+        let Progress { done, total } = credits.progress();
+        rows.push(frame.progress((done, total)));
     }
-    let left = report.credits.iter().map(|it| it.choice.width()).max().unwrap_or(0) + 2;
+
+    let label_width =
+        report.credits.iter().map(|credit| credit.choice.width()).max().unwrap_or(0) + GAP;
     for credit in &report.credits {
-        let label = frame.row().say(StyleRole::Title, padded(&credit.choice, left));
+        let label = frame.row().say(StyleRole::Title, padded(&credit.choice, label_width));
         let style = if credit.is_unneeded { StyleRole::Active } else { StyleRole::Text };
         rows.extend(frame.hanging(&label, style, &credit.text));
     }
     rows
 }
 
-fn run<'a>(frame: &Frame<'a, '_>, defeat: &Defeat) -> Vec<Row<'a>> {
+/// Draws the nodes by zone, a chart of the requests served over time, and a marker under the chart
+/// at the time of the fault.
+fn defeating_run<'a>(frame: &Frame<'a, '_>, defeat: &Defeat) -> Vec<Row<'a>> {
     let mut rows = vec![frame.heading("THE RUN THAT DEFEATS IT", &[&defeat.moment], frame.width())];
-    for (zone, nodes) in &defeat.zones {
-        let mut row = frame.row().say(StyleRole::Title, zone.clone());
-        for (state, is_up) in nodes {
-            if row.width() + state.width() > frame.width() {
-                rows.push(std::mem::replace(&mut row, frame.row()));
-            }
-            row.add(if *is_up { StyleRole::Text } else { StyleRole::Active }, format!("{state}  "));
-        }
-        rows.push(row);
+    for zone in &defeat.zones {
+        rows.extend(zone_rows(frame, zone));
     }
-    let (served, columns) = (&defeat.served, frame.width());
-    let most = served.iter().copied().max().unwrap_or(0).max(1) as usize;
-    let label = format!("requests served in time; at most {} per second", most * BINS_PER_SECOND);
-    rows.push(frame.row().say(StyleRole::Muted, label));
-    let height = usize::from(frame.area.height / 16).max(1);
+    rows.extend(served_chart(frame, &defeat.served));
+    if let Some(bin) = defeat.fault_bin {
+        let marker = fault_marker(bin, defeat.served.len(), frame.width());
+        rows.push(frame.row().say(StyleRole::Active, marker));
+    }
+    rows
+}
+
+/// Draws a zone's label and its nodes, on as many rows as they need.
+fn zone_rows<'a>(frame: &Frame<'a, '_>, zone: &Zone) -> Vec<Row<'a>> {
+    let mut rows = Vec::new();
+    let mut row = frame.row().say(StyleRole::Title, zone.label.clone());
+    for node in &zone.nodes {
+        if row.width() + node.text.width() > frame.width() {
+            rows.push(row);
+            row = frame.row();
+        }
+        let style = if node.is_up { StyleRole::Text } else { StyleRole::Active };
+        row.add(style, format!("{}  ", node.text));
+    }
+    rows.push(row);
+    rows
+}
+
+/// Draws a bar chart of the requests served in each bin of time, stretched to the frame's width.
+fn served_chart<'a>(frame: &Frame<'a, '_>, served: &[u32]) -> Vec<Row<'a>> {
+    let peak = served.iter().copied().max().unwrap_or(0).max(1) as usize;
+    let label = format!("requests served in time; at most {} per second", peak * BINS_PER_SECOND);
+    let mut rows = vec![frame.row().say(StyleRole::Muted, label)];
+
+    let width = frame.width();
+    let height = usize::from(frame.area.height / SCREEN_ROWS_PER_CHART_ROW).max(1);
+    // Draw from the top row down. Each column shows the bin at the same fraction of the run.
     for level in (0..height).rev() {
         let mut row = frame.row();
-        for count in (0..columns).filter_map(|column| served.get(column * served.len() / columns)) {
-            let eighths = (*count as usize * height * 8).div_ceil(most);
+        for column in 0..width {
+            let Some(&count) = served.get(column * served.len() / width) else { continue };
+            // A bar's height is measured in eighths of a row.
+            let eighths = (count as usize * height * 8).div_ceil(peak);
             let style = if eighths == 0 { StyleRole::Border } else { StyleRole::Contained };
             row.add(style, bar_cell(eighths, level).to_string());
         }
         rows.push(row);
     }
-    if let Some(bin) = defeat.fault_bin {
-        let column = (bin * columns).div_ceil(served.len().max(1)).min(columns - 1);
-        let marker = if column + 7 <= columns {
-            format!("{:column$}▲ fault", "")
-        } else {
-            format!("{:>1$}", "fault ▲", column + 1)
-        };
-        rows.push(frame.row().say(StyleRole::Active, marker));
-    }
     rows
+}
+
+/// Returns a line that points at one of the chart's bins, with its label on the side that has room.
+fn fault_marker(bin: usize, bins: usize, width: usize) -> String {
+    const MARKER: &str = "▲ fault";
+    // Find the first column in which `served_chart` draws this bin.
+    let column = (bin * width).div_ceil(bins.max(1)).min(width - 1);
+    if column + MARKER.width() <= width {
+        return format!("{}{MARKER}", " ".repeat(column));
+    }
+    format!("{:>end$}", "fault ▲", end = column + 1)
 }

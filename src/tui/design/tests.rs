@@ -145,7 +145,7 @@ fn check_defeat(brief: &'static Brief, design: &Design) -> Vec<&'static str> {
     }
     assert!(!failure.is_empty() && postmortem.losses().count() > 0, "{name}: {:?}", report.summary);
     let rerun =
-        Evaluation::against(brief, postmortem.repaired.clone(), (attack, defeat.breach.check()));
+        Evaluation::against(brief, postmortem.repaired.clone(), attack, defeat.breach.check());
     assert!(rerun.finished().worst_defeat().is_none(), "{name}");
     let named = |it: &Loss| {
         assert!(report.summary[1].contains(it.mechanism), "{name}");

@@ -1,8 +1,14 @@
-//! The words of the design screen and of `faultlab design`.
+//! The text of the design screen and of `faultlab design`.
+//!
+//! A *brief* is one design challenge, and its *attacks* are the sets of faults that test a design.
+//! If the design survives them, each of the learner's choices gets a *credit*: a line that says
+//! what it achieved.
+
+use itertools::Itertools;
 
 use super::defeat::{Defeat, blame};
 use crate::design::attempt::Attempt;
-use crate::design::credits::Credit;
+use crate::design::credits::{Credit, Credits, FIRST_VALUE, FailingValue};
 use crate::design::evaluation::{Breach, Evaluation};
 use crate::design::{self, Attack, Brief, Design};
 use crate::english;
@@ -19,13 +25,13 @@ pub(super) fn classes() -> impl Iterator<Item = Class> {
     ('1'..='9').filter_map(Class::from_digit)
 }
 
-/// Returns a long and a short title.
+/// Returns the wordings of the title, longest first, for the header to choose from.
 pub(crate) fn titles(brief: &Brief) -> [String; 2] {
-    let place = match brief.number() {
+    let short = match brief.number() {
         0 => "tutorial".to_owned(),
         number => format!("brief {number} of {}", design::all().len() - 1),
     };
-    [format!("{place}: {}", brief.title), place]
+    [format!("{short}: {}", brief.title), short]
 }
 
 /// Marks the learner's answer for one class. Returns `None` if it was rightly left out.
@@ -34,36 +40,49 @@ pub(super) fn feedback(
     class: Class,
     is_chosen: bool,
 ) -> Option<(StyleRole, String)> {
-    let why = brief.implied_classes().find(|(implied, _)| *implied == class).map(|(_, why)| why);
+    if let Some((_, reason)) = brief.implied_classes().find(|(implied, _)| *implied == class) {
+        return Some(if is_chosen {
+            (StyleRole::Contained, format!("✓ {reason}"))
+        } else {
+            (StyleRole::Failure, format!("✗ missed: {reason}"))
+        });
+    }
+    if !is_chosen {
+        return None;
+    }
     let is_arguable = brief.arguable.iter().any(|id| id == class.id());
-    Some(match (why, is_chosen) {
-        (Some(why), true) => (StyleRole::Contained, format!("✓ {why}")),
-        (Some(why), false) => (StyleRole::Failure, format!("✗ missed: {why}")),
-        (None, true) if is_arguable => {
-            (StyleRole::Text, "~ also a fair reading of the brief".to_owned())
-        }
-        (None, true) => (StyleRole::Failure, "✗ the brief does not imply this".to_owned()),
-        (None, false) => return None,
+    Some(if is_arguable {
+        (StyleRole::Text, "~ also a fair reading of the brief".to_owned())
+    } else {
+        (StyleRole::Failure, "✗ the brief does not imply this".to_owned())
     })
 }
 
-/// Says what an option does, and then what its values cost and which terms the glossary has.
-pub(crate) fn option(brief: &Brief, design: &Design, option: usize) -> [String; 2] {
-    let setting = &brief.options[option];
-    let terms: Vec<&str> =
-        glossary::terms_used_in(&setting.about).iter().map(|term| term.name.as_str()).collect();
-    let glossary = format!("In the glossary: {}.", terms.join(", "));
-    [setting.about.clone(), format!("{} {glossary}", costs(brief, design, option))]
+/// The description of a design option.
+pub(crate) struct OptionText {
+    /// What the option does.
+    pub about: String,
+    /// What its values cost, and which of its terms the glossary has.
+    pub details: String,
 }
 
-/// Lists the cost of each value of an option that has one.
+/// Describes the option at index `option`, with its costs in `design`.
+pub(crate) fn option(brief: &Brief, design: &Design, option: usize) -> OptionText {
+    let about = &brief.options[option].about;
+    let terms = glossary::terms_used_in(about).iter().map(|term| &term.name).join(", ");
+    let details = format!("{} In the glossary: {terms}.", costs(brief, design, option));
+    OptionText { about: about.clone(), details }
+}
+
+/// Lists what the values of an option cost, leaving out the free ones: `Costs 2 for [on].`
 pub(crate) fn costs(brief: &Brief, design: &Design, option: usize) -> String {
-    let values = brief.options[option].values.iter().enumerate();
-    let costs = values.map(|(place, value)| {
-        (brief.option_cost(&design.with(option, place), option), &value.name)
-    });
-    let costs: Vec<String> =
-        costs.filter(|it| it.0 > 0).map(|(cost, name)| format!("{cost} for [{name}]")).collect();
+    let mut costs = Vec::new();
+    for (index, value) in brief.options[option].values.iter().enumerate() {
+        let cost = brief.option_cost(&design.with(option, index), option);
+        if cost > 0 {
+            costs.push(format!("{cost} for [{}]", value.name));
+        }
+    }
     if costs.is_empty() {
         "Costs nothing.".to_owned()
     } else {
@@ -71,13 +90,16 @@ pub(crate) fn costs(brief: &Brief, design: &Design, option: usize) -> String {
     }
 }
 
+/// Returns the title of an attack's failure class.
 pub(crate) fn class(attack: &Attack) -> &'static str {
     attack.class().map_or("no fault", Class::title)
 }
 
-/// Says how far an attack has got.
+/// Says how an attack has defeated the design, or else how many of its seeds the design has
+/// survived.
 pub(crate) fn result(evaluation: &Evaluation, attack: usize) -> (StyleRole, String) {
-    let (result, seeds) = (&evaluation.results[attack], evaluation.seeds);
+    let result = &evaluation.results[attack];
+    let seeds = evaluation.seeds;
     match &result.defeat {
         Some(defeat) => {
             let word = match defeat.breach {
@@ -100,107 +122,127 @@ pub(crate) enum Verdict {
     Defeated,
 }
 
-/// A decided attempt.
+/// The outcome of an attempt, in words.
 #[derive(Debug)]
 pub(crate) struct Report {
     pub verdict: Verdict,
+    /// Two texts: the outcome, and then the reason for a defeat or the cost of a surviving design.
     pub summary: Vec<String>,
     pub defeat: Option<Defeat>,
     /// Empty until all credits are known.
     pub credits: Vec<CreditLine>,
 }
 
+/// One row of the list that says what each of the learner's choices achieved.
 #[derive(Debug)]
 pub(crate) struct CreditLine {
+    /// The label of the row: a setting such as `pre-vote=on`.
     pub choice: String,
     pub text: String,
+    /// Whether a cheaper value would have survived too.
     pub is_unneeded: bool,
 }
 
 impl Report {
     pub fn of(attempt: &Attempt) -> Report {
         let evaluation = &attempt.evaluation;
-        let (brief, cost) = (evaluation.brief, evaluation.cost());
-
-        let defeat = evaluation.worst_defeat().zip(attempt.postmortem());
-        let first = match defeat {
-            Some(((_, defeat), _)) => {
-                format!(
-                    "Broken requirement: {}.",
-                    brief.requirement(defeat.breach.check()).unwrap_or("keep its data safe")
-                )
-            }
-            None => "Your design survives every attack.".to_owned(),
-        };
-        let (verdict, second) = match defeat {
-            Some(((index, _), postmortem)) => {
-                (Verdict::Defeated, blame(evaluation, index, postmortem))
-            }
-            None if cost > brief.budget => (
-                Verdict::OverBudget,
-                format!("But it costs {cost}, and the budget is {}.", brief.budget),
-            ),
-            None if cost > brief.par => (
-                Verdict::Passed,
-                format!(
-                    "It costs {cost}. Par, the cheapest design that passes, costs {}.",
-                    brief.par
-                ),
-            ),
-            None => (
-                Verdict::Passed,
-                format!("It costs {cost}, which is par: no cheaper design passes."),
-            ),
-        };
-        let credits = attempt.credits().filter(|credits| credits.is_complete());
-        let mut credits: Vec<CreditLine> =
-            credits.iter().flat_map(|it| &it.found).map(|it| credit(evaluation, it)).collect();
-        if credits.iter().filter(|it| it.is_unneeded).count() > 1 {
-            let text = "Each saving was tested alone. Together they may fail.".to_owned();
-            credits.push(CreditLine { choice: "but".to_owned(), text, is_unneeded: true });
+        let brief = evaluation.brief;
+        if let Some((attack, defeat)) = evaluation.worst_defeat()
+            && let Some(postmortem) = attempt.postmortem()
+        {
+            let requirement =
+                brief.requirement(defeat.breach.check()).unwrap_or("keep its data safe");
+            return Report {
+                verdict: Verdict::Defeated,
+                summary: vec![
+                    format!("Broken requirement: {requirement}."),
+                    blame(evaluation, attack, postmortem),
+                ],
+                defeat: Some(Defeat::of(postmortem, &brief.attacks[attack], &defeat.breach)),
+                credits: Vec::new(),
+            };
         }
+
+        let cost = evaluation.cost();
         Report {
-            verdict,
-            summary: vec![first, second],
-            defeat: defeat.map(|((attack, defeat), postmortem)| {
-                Defeat::of(postmortem, &brief.attacks[attack], &defeat.breach)
-            }),
-            credits,
+            verdict: if cost > brief.budget { Verdict::OverBudget } else { Verdict::Passed },
+            summary: vec![
+                "Your design survives every attack.".to_owned(),
+                describe_cost(brief, cost),
+            ],
+            defeat: None,
+            credits: match attempt.credits() {
+                Some(credits) if credits.is_complete() => credit_lines(evaluation, credits),
+                _ => Vec::new(),
+            },
         }
     }
 }
 
-fn credit(evaluation: &Evaluation, credit: &Credit) -> CreditLine {
-    let (brief, design) = (evaluation.brief, &evaluation.design);
-    let values = &brief.options[credit.option].values;
-    let titles: Vec<String> =
-        credit.stops.iter().map(|it| format!("\"{}\"", brief.attacks[*it].title)).collect();
-    let first = &values[0].name;
-    let effect = match titles.len() {
-        0 => format!("With [{first}], the design survives too."),
-        stopped if stopped == brief.attacks.len() && stopped > 1 => {
-            format!("With [{first}], every attack wins.")
-        }
-        _ => format!("With [{first}], it fails {}.", english::list(titles, "and")),
-    };
-    let purpose = format!("It is there to {}.", brief.options[credit.option].purpose);
-    let text = match credit.cheaper {
-        Some(0) => format!("Not needed against these attacks. {purpose}"),
-        Some(value) => {
-            let saving = evaluation.cost() - brief.cost(&design.with(credit.option, value));
-            format!(
-                "{effect} Against these attacks [{}] is enough, and saves {saving}. {purpose}",
-                values[value].name
-            )
-        }
-        None => match credit.nearest {
-            Some((value, attack)) => {
-                let (name, title) = (&values[value].name, &brief.attacks[attack].title);
-                format!("{effect} With [{name}], it fails \"{title}\".")
-            }
-            None => effect,
-        },
-    };
-    let choice = brief.settings(design).swap_remove(credit.option);
-    CreditLine { choice, text, is_unneeded: credit.cheaper.is_some() }
+fn describe_cost(brief: &Brief, cost: u32) -> String {
+    let Brief { budget, par, .. } = *brief;
+    if cost > budget {
+        format!("But it costs {cost}, and the budget is {budget}.")
+    } else if cost > par {
+        format!("It costs {cost}. Par, the cheapest design that passes, costs {par}.")
+    } else {
+        format!("It costs {cost}, which is par: no cheaper design passes.")
+    }
+}
+
+fn credit_lines(evaluation: &Evaluation, credits: &Credits) -> Vec<CreditLine> {
+    let settings = evaluation.brief.settings(&evaluation.design);
+    let mut lines = Vec::new();
+    for credit in &credits.found {
+        lines.push(CreditLine {
+            choice: settings[credit.option].clone(),
+            text: describe_credit(evaluation, credit),
+            is_unneeded: credit.cheaper.is_some(),
+        });
+    }
+    // If several choices could be cheaper, add a last row that warns against changing them all.
+    if lines.iter().filter(|line| line.is_unneeded).count() > 1 {
+        let text = "Each saving was tested alone. Together they may fail.".to_owned();
+        lines.push(CreditLine { choice: "but".to_owned(), text, is_unneeded: true });
+    }
+    lines
+}
+
+/// Says what happens without a choice, and whether a cheaper value would have been enough.
+fn describe_credit(evaluation: &Evaluation, credit: &Credit) -> String {
+    let brief = evaluation.brief;
+    let option = &brief.options[credit.option];
+    let purpose = format!("It is there to {}.", option.purpose);
+    if credit.cheaper == Some(FIRST_VALUE) {
+        return format!("Not needed against these attacks. {purpose}");
+    }
+
+    let without = describe_without_choice(brief, credit);
+    if let Some(value) = credit.cheaper {
+        let name = &option.values[value].name;
+        let saving = evaluation.cost() - brief.cost(&evaluation.design.with(credit.option, value));
+        return format!(
+            "{without} Against these attacks [{name}] is enough, and saves {saving}. {purpose}"
+        );
+    }
+    if let Some(FailingValue { value, attack }) = credit.nearest {
+        let name = &option.values[value].name;
+        let title = &brief.attacks[attack].title;
+        return format!("{without} With [{name}], it fails \"{title}\".");
+    }
+    without
+}
+
+/// Says which attacks defeat the design if the option has its first value.
+fn describe_without_choice(brief: &Brief, credit: &Credit) -> String {
+    let value = &brief.options[credit.option].values[FIRST_VALUE].name;
+    let defeats = credit.stops.len();
+    if defeats == 0 {
+        return format!("With [{value}], the design survives too.");
+    }
+    if defeats > 1 && defeats == brief.attacks.len() {
+        return format!("With [{value}], every attack wins.");
+    }
+    let titles = credit.stops.iter().map(|&attack| format!("\"{}\"", brief.attacks[attack].title));
+    format!("With [{value}], it fails {}.", english::list(titles, "and"))
 }

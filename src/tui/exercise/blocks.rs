@@ -1,10 +1,16 @@
-//! Lays out the blocks of a page of lesson formats 1 and 2 as rows.
+//! Lays out the text of an exercise, a review or the exam as rows.
+//!
+//! The text of a page is a list of `Block`s, such as a paragraph, a question or one of its choices.
+//! A choice is *open* until the learner has answered.
+//!
+//! A *probe* is an experiment that the learner may run before answering. The text passes through
+//! `Theme::tell`, which replaces node IDs such as `n7` with names such as `db`.
 
 use super::{markdown, run_timelines};
 use crate::lessons::page_content::{Block, OptionState, Reply, WHY, sureness};
 use crate::tui::page::choices::{Choice, Choices, Look};
 use crate::tui::widgets::event_glyphs::instant;
-use crate::tui::widgets::spans::{Spans, reflow};
+use crate::tui::widgets::spans::{self, Spans, reflow};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const HOW_SURE: &str = "How sure are you?";
@@ -21,42 +27,156 @@ pub(super) struct Style<'a> {
     pub selected: Option<usize>,
 }
 
+/// Blocks that have been laid out.
 #[derive(Default)]
 pub(super) struct Sheet {
     pub rows: Vec<Spans>,
-    /// The choices that are open, and the index of their first row.
-    pub choices: Option<(usize, Choices)>,
+    pub open_choices: Option<OpenChoices>,
 }
 
-/// Lists the texts of the choices that a digit answers now.
+/// The choices on a sheet that can be clicked.
+pub(super) struct OpenChoices {
+    /// The index of their first row in the sheet.
+    pub first_row: usize,
+    pub choices: Choices,
+}
+
+impl Sheet {
+    /// Inserts rows at the top.
+    pub fn prepend(&mut self, rows: Vec<Spans>) {
+        if let Some(open_choices) = &mut self.open_choices {
+            open_choices.first_row += rows.len();
+        }
+        self.rows.splice(0..0, rows);
+    }
+}
+
+/// Lists the texts of the open choices, which the digit keys select.
 pub(crate) fn open_choices(blocks: &[Block]) -> Vec<String> {
-    let of = |block: &Block| match block {
-        Block::Choice { text, mark: OptionState::Open, .. } => vec![text.clone()],
-        Block::Options(options) => options.clone(),
-        Block::Confidence => (1..=3).map(|it| sureness(it).to_owned()).collect(),
-        _ => Vec::new(),
-    };
-    blocks.iter().flat_map(of).collect()
+    let mut texts = Vec::new();
+    for block in blocks {
+        match block {
+            Block::Choice { text, mark: OptionState::Open, .. } => texts.push(text.clone()),
+            Block::Options(options) => texts.extend_from_slice(options),
+            // The learner rates their confidence from 1 to 3, and `sureness` words each level.
+            Block::Confidence => texts.extend((1..=3).map(|level| sureness(level).to_owned())),
+            _ => {}
+        }
+    }
+    texts
 }
 
 impl Style<'_> {
-    /// Wraps `text` after a short `lead`.
-    fn after(self, lead: (StyleRole, &str), text: &str, style: StyleRole) -> Vec<Spans> {
-        let lead = vec![(lead.0, format!("{} ", lead.1))];
-        reflow(&[lead, markdown::inline(&self.theme.tell(text), style)].concat(), 2, self.width)
+    /// Lays out blocks from top to bottom, and records where the open choices are, for clicks.
+    pub fn lay_out(self, blocks: &[Block]) -> Sheet {
+        let mut sheet = Sheet::default();
+        // A group is a run of blocks with no blank row between them, such as a question's choices.
+        for group in blocks.chunk_by(Block::goes_on) {
+            if !sheet.rows.is_empty() {
+                sheet.rows.push(Spans::new());
+            }
+            sheet.rows.extend(self.group_rows(group));
+            // A compact page has no blank rows, not even between the paragraphs of a block.
+            if !self.is_spaced {
+                sheet.rows.retain(|row| !row.is_empty());
+            }
+
+            if let Some(choices) = self.lay_out_open_choices(group) {
+                let first_row = sheet.rows.len();
+                sheet.rows.extend_from_slice(&choices.rows);
+                sheet.open_choices = Some(OpenChoices { first_row, choices });
+            }
+        }
+        sheet
+    }
+
+    /// Lays out a section of the last page. Omits the prefix `Source:` from a citation, because the
+    /// section already has a label beside it.
+    pub fn section(self, blocks: &[Block]) -> Vec<Spans> {
+        blocks
+            .iter()
+            .flat_map(|block| match block {
+                Block::Source(text) => reflow(&[(StyleRole::Muted, text.clone())], 0, self.width),
+                _ => self.block_rows(block),
+            })
+            .collect()
+    }
+
+    /// Lays out a group of blocks, except for its open choices.
+    fn group_rows(self, group: &[Block]) -> Vec<Spans> {
+        let mut rows = Vec::new();
+        if matches!(group[0], Block::Probe { .. }) {
+            rows.extend(self.markdown(PROBES_HEADING, StyleRole::Muted));
+        }
+        rows.extend(group.iter().flat_map(|block| self.block_rows(block)));
+
+        let closed: Vec<Choice> =
+            group.iter().filter_map(|block| self.closed_choice(block)).collect();
+        rows.extend(Choices::new(&closed, self.width).rows);
+        rows
+    }
+
+    /// Lays out a block, except for its choices.
+    fn block_rows(self, block: &Block) -> Vec<Spans> {
+        use StyleRole::{Accent, Failure, Message, Muted, Text, Title};
+        match block {
+            Block::Text(text) => self.markdown(text, Text),
+            Block::Question(text) => self.markdown(text, Title),
+            Block::Confidence => self.markdown(HOW_SURE, Title),
+            Block::Reason => self.markdown(WHY, Title),
+            Block::Choice { .. } | Block::Options(_) => Vec::new(),
+            Block::Probe { letter, tries: experiment, found } => {
+                let text = match found {
+                    Some(result) => format!("{experiment} → {result}"),
+                    None => experiment.clone(),
+                };
+                self.labelled((Accent, &letter.to_string()), &text, Text)
+            }
+            Block::Task { text, done: true } => self.labelled((Title, "✓ Done:"), text, Text),
+            Block::Task { text, .. } => self.markdown(text, Title),
+            Block::Event { at, text, .. } => {
+                self.labelled((Muted, &format!("│ at {}:", instant(*at))), text, Message)
+            }
+            Block::Reply { to: verdict, text, .. } => {
+                let style = if *verdict == Reply::Wrong { Failure } else { Title };
+                self.labelled((style, verdict.word()), text, Text)
+            }
+            Block::Hint { number, of, text } => {
+                self.labelled((Accent, &format!("Hint {number} of {of}:")), text, Text)
+            }
+            Block::Lanes(lanes) => run_timelines::rows(lanes, self.width.into()),
+            Block::Sides { .. } | Block::Said { .. } => self.markdown(&block.plain(), Text),
+            Block::Source(text) => self.labelled((Muted, "Source:"), text, Muted),
+        }
+    }
+
+    /// Wraps `text` after a short label.
+    fn labelled(
+        self,
+        (label_style, label): (StyleRole, &str),
+        text: &str,
+        text_style: StyleRole,
+    ) -> Vec<Spans> {
+        let mut spans = vec![(label_style, format!("{label} "))];
+        spans.extend(markdown::inline(&self.theme.tell(text), text_style));
+        reflow(&spans, 2, self.width)
     }
 
     fn markdown(self, text: &str, style: StyleRole) -> Vec<Spans> {
         markdown::rows(&self.theme.tell(text), style, self.width)
     }
 
-    fn choice(self, number: usize, text: &str, look: Look) -> Choice {
-        let spans = markdown::inline(&self.theme.tell(text), StyleRole::Text);
-        Choice { number, text: spans.into_iter().map(|it| it.1).collect(), look }
+    fn lay_out_open_choices(self, group: &[Block]) -> Option<Choices> {
+        let mut choices = Vec::new();
+        for (index, text) in open_choices(group).iter().enumerate() {
+            let look = if self.selected == Some(index) { Look::Selected } else { Look::Open };
+            choices.push(self.choice(index + 1, text, look));
+        }
+        (!choices.is_empty()).then(|| Choices::new(&choices, self.width))
     }
 
-    /// Returns a choice that can no longer be made.
-    fn marked(self, block: &Block) -> Option<Choice> {
+    /// Returns the block's choice, if it has one that can no longer be made.
+    fn closed_choice(self, block: &Block) -> Option<Choice> {
         let Block::Choice { digit, text, mark } = block else { return None };
         let look = match mark {
             OptionState::Open => return None,
@@ -68,69 +188,9 @@ impl Style<'_> {
         Some(self.choice((*digit).into(), text, look))
     }
 
-    /// Lays out a section of the last page, whose label says what the blocks are.
-    pub fn section(self, blocks: &[Block]) -> Vec<Spans> {
-        let rows = |block: &Block| match block {
-            Block::Source(text) => reflow(&[(StyleRole::Muted, text.clone())], 0, self.width),
-            _ => self.rows(block),
-        };
-        blocks.iter().flat_map(rows).collect()
-    }
-
-    /// Lays out a block, except for its open choices.
-    fn rows(self, block: &Block) -> Vec<Spans> {
-        use StyleRole::{Accent, Muted, Text, Title};
-        match block {
-            Block::Text(text) => self.markdown(text, Text),
-            Block::Question(text) => self.markdown(text, Title),
-            Block::Confidence => self.markdown(HOW_SURE, Title),
-            Block::Reason => self.markdown(WHY, Title),
-            Block::Choice { .. } | Block::Options(_) => Vec::new(),
-            Block::Probe { letter, tries, found } => {
-                let text =
-                    found.as_ref().map_or_else(|| tries.clone(), |it| format!("{tries} → {it}"));
-                self.after((Accent, &letter.to_string()), &text, Text)
-            }
-            Block::Task { text, done: true } => self.after((Title, "✓ Done:"), text, Text),
-            Block::Task { text, .. } => self.markdown(text, Title),
-            Block::Event { at, text, .. } => {
-                self.after((Muted, &format!("│ at {}:", instant(*at))), text, StyleRole::Message)
-            }
-            Block::Reply { to, text, .. } => {
-                let style = if *to == Reply::Wrong { StyleRole::Failure } else { Title };
-                self.after((style, to.word()), text, Text)
-            }
-            Block::Hint { number, of, text } => {
-                self.after((Accent, &format!("Hint {number} of {of}:")), text, Text)
-            }
-            Block::Lanes(lanes) => run_timelines::rows(lanes, self.width.into()),
-            Block::Sides { .. } | Block::Said { .. } => self.markdown(&block.plain(), Text),
-            Block::Source(text) => self.after((Muted, "Source:"), text, Muted),
-        }
-    }
-
-    pub fn lay_out(self, blocks: &[Block]) -> Sheet {
-        let mut sheet = Sheet::default();
-        for group in blocks.chunk_by(Block::goes_on) {
-            sheet.rows.extend((!sheet.rows.is_empty()).then(Spans::new));
-            if matches!(group[0], Block::Probe { .. }) {
-                sheet.rows.extend(self.markdown(PROBES_HEADING, StyleRole::Muted));
-            }
-            sheet.rows.extend(group.iter().flat_map(|it| self.rows(it)));
-            let marked: Vec<Choice> = group.iter().filter_map(|it| self.marked(it)).collect();
-            sheet.rows.extend(Choices::new(&marked, self.width).rows);
-            sheet.rows.retain(|it| self.is_spaced || !it.is_empty());
-            let look =
-                |index| if self.selected == Some(index) { Look::Selected } else { Look::Open };
-            let open = open_choices(group).into_iter().enumerate();
-            let open: Vec<_> =
-                open.map(|(index, it)| self.choice(index + 1, &it, look(index))).collect();
-            if !open.is_empty() {
-                let (first, choices) = (sheet.rows.len(), Choices::new(&open, self.width));
-                sheet.rows.extend(choices.rows.iter().cloned());
-                sheet.choices = Some((first, choices));
-            }
-        }
-        sheet
+    /// Makes a choice from its text, without the Markdown.
+    fn choice(self, number: usize, text: &str, look: Look) -> Choice {
+        let styled = markdown::inline(&self.theme.tell(text), StyleRole::Text);
+        Choice { number, text: spans::plain(&styled), look }
     }
 }

@@ -1,12 +1,13 @@
 //! The glossary overlay in a lesson: the terms of the current step, or a search over all terms.
 
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use tui_input::Input;
 
 use crate::lessons::glossary::Term;
+use crate::lessons::page_content::Block;
 use crate::lessons::{Page, glossary};
-use crate::sim::collections::Sort;
 use crate::tui::input::{Code, Key, type_into};
 use crate::tui::widgets::drawing::draw_centred_box;
 use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top};
@@ -14,8 +15,10 @@ use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
+/// The most characters that can be typed into the search field.
 const QUERY_MAX: usize = 40;
-const SIZE_MAX: (u16, u16) = (100, 40);
+const WIDTH_MAX: u16 = 100;
+const HEIGHT_MAX: u16 = 40;
 
 /// The state of the glossary overlay in a lesson.
 #[derive(Debug)]
@@ -44,10 +47,9 @@ impl GlossaryOverlay {
         true
     }
 
+    /// Opens the glossary at the terms that occur on a page.
     pub(in crate::tui) fn of(page: &Page) -> GlossaryOverlay {
-        let text: Vec<String> =
-            page.blocks.iter().map(crate::lessons::page_content::Block::plain).collect();
-        GlossaryOverlay::of_text(&text.join(" "))
+        GlossaryOverlay::of_text(&page.blocks.iter().map(Block::plain).join(" "))
     }
 
     /// Opens the glossary at the terms that occur in `text`, or at all terms if none does.
@@ -55,51 +57,71 @@ impl GlossaryOverlay {
         let mut page_terms = glossary::terms_used_in(text);
         // Sort multi-word terms such as "gray failure" first, because learners rarely need to look
         // up a single common word.
-        page_terms.order_by_key(|term| !term.name.contains([' ', '-']));
+        page_terms.sort_by_key(|term| !term.name.contains([' ', '-']));
         GlossaryOverlay { query: Input::default(), page_terms, scroll: 0 }
     }
 
+    /// Lists the terms that match the query, an exact match first. Without a query, it lists those
+    /// of the page.
     fn terms(&self) -> Vec<&'static Term> {
         let query = self.query.value().trim();
         if query.is_empty() && !self.page_terms.is_empty() {
             return self.page_terms.clone();
         }
-        let exact = glossary::find(query);
-        let is_other = |term: &&Term| exact.is_none_or(|exact| exact.name != term.name);
-        exact
-            .into_iter()
-            .chain(glossary::terms().filter(|it| it.matches(query)).filter(is_other))
-            .collect()
+
+        let exact_match = glossary::find(query);
+        let mut terms = Vec::from_iter(exact_match);
+        for term in glossary::terms() {
+            let is_listed = exact_match.is_some_and(|exact| exact.name == term.name);
+            if term.matches(query) && !is_listed {
+                terms.push(term);
+            }
+        }
+        terms
     }
 
     pub(in crate::tui) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let terms = self.terms();
         let title =
             format!(" Glossary: type to search, {} to scroll, Esc to close ", theme.up_down());
-        let inner = draw_centred_box(theme, area, SIZE_MAX.0, SIZE_MAX.1, &title, buf)
+        let inner = draw_centred_box(theme, area, WIDTH_MAX, HEIGHT_MAX, &title, buf)
             .inner(Margin::new(1, 0));
-        let (top, rest) = split_top(inner, 1);
-        let (list, last) = split_bottom(rest, 1);
-        let note = match self.query.value() {
-            "" if !self.page_terms.is_empty() => "  terms in this step",
-            _ if terms.is_empty() => "  no such term",
-            _ => "",
+        let (query_row, below_query) = split_top(inner, 1);
+        let (list, hint_row) = split_bottom(below_query, 1);
+
+        let terms = self.terms();
+        let query = self.query.value();
+        let note = if query.is_empty() && !self.page_terms.is_empty() {
+            "  terms in this step"
+        } else if terms.is_empty() {
+            "  no such term"
+        } else {
+            ""
         };
-        let query = Row::new(theme).say(StyleRole::Accent, format!("> {}", self.query.value()));
-        query.say(StyleRole::Muted, note).draw(top, buf);
-        let (mut prose, mut shown) = (Prose::new(theme, list.width), 0);
+        Row::new(theme)
+            .say(StyleRole::Accent, format!("> {query}"))
+            .say(StyleRole::Muted, note)
+            .draw(query_row, buf);
+
+        let shown_count = self.draw_terms(&terms, theme, list, buf);
+        let scroll_hint = Viewport::at(self.scroll, terms.len(), shown_count).hint();
+        Row::new(theme).say(StyleRole::Muted, scroll_hint).draw(hint_row, buf);
+    }
+
+    /// Draws as many terms as fit from the scroll position on, but at least one. Returns how many.
+    fn draw_terms(&self, terms: &[&Term], theme: &Theme, area: Rect, buf: &mut Buffer) -> usize {
+        let mut prose = Prose::new(theme, area.width);
+        let mut shown_count = 0;
         for term in terms.iter().skip(self.scroll) {
-            let mut entry = Prose::new(theme, list.width);
-            entry.add_paragraph(0, StyleRole::Title, &term.names().collect::<Vec<_>>().join(" · "));
+            let mut entry = Prose::new(theme, area.width);
+            entry.add_paragraph(0, StyleRole::Title, &term.names().join(" · "));
             entry.add_hanging(0, (StyleRole::Text, ""), 2, (StyleRole::Text, &term.definition));
-            if shown > 0 && prose.height() + entry.height() > list.height {
+            if shown_count > 0 && prose.height() + entry.height() > area.height {
                 break;
             }
             prose.append(entry);
-            shown += 1;
+            shown_count += 1;
         }
-        prose.draw(list, buf);
-        let more = Viewport::at(self.scroll, terms.len(), shown).hint();
-        Row::new(theme).say(StyleRole::Muted, more).draw(last, buf);
+        prose.draw(area, buf);
+        shown_count
     }
 }

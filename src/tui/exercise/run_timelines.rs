@@ -1,5 +1,7 @@
 //! Draws the timelines of several runs on a common scale. Each ends at an event chosen by the
 //! lesson.
+//!
+//! A `Lane` is one run's row: its name, a line such as `●·····►`, and a description of the event.
 
 use unicode_width::UnicodeWidthStr;
 
@@ -13,28 +15,61 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Width of a timeline, in columns.
 const TIMELINE_WIDTH: usize = 12;
+/// The column of a timeline at which the latest event is drawn. Its arrowhead follows.
+const LAST_COLUMN: usize = TIMELINE_WIDTH - 2;
 
+/// Lays out the lanes one beneath the other. A lane whose event has not happened yet is dotted to
+/// the end of the scale, and has no arrowhead.
 pub(super) fn rows(lanes: &[Lane], width: usize) -> Vec<Spans> {
-    let indent = lanes.iter().map(|lane| lane.name.width()).max().unwrap_or(0) + 2;
-    let begin = lanes.iter().map(|lane| lane.began).min().unwrap_or_default();
-    let ends = lanes.iter().filter_map(|lane| Some(lane.ends.as_ref()?.0));
-    let (whole, last) = (ends.max().unwrap_or(begin).since(begin).0.max(1), TIMELINE_WIDTH - 2);
-    let column = |at: Instant| ((at.since(begin).0 * last as u64 / whole) as usize).min(last);
-    let (margin, mut rows) = (indent + TIMELINE_WIDTH + 1, Vec::new());
+    let name_width = lanes.iter().map(|lane| lane.name.width()).max().unwrap_or(0) + 2;
+    let text_indent = name_width + TIMELINE_WIDTH + 1;
+    let scale = Scale::covering(lanes);
+
+    let mut rows = Vec::new();
     for lane in lanes {
-        let (from, to) = (column(lane.began), lane.ends.as_ref().map_or(last, |it| column(it.0)));
-        let (style, head, text) = match &lane.ends {
-            Some((at, text)) => (StyleRole::Message, '►', format!("{}: {text}", instant(*at))),
-            None => (StyleRole::Muted, '·', NONE_SO_FAR.to_owned()),
+        let (style, head, end_column, description) = match &lane.ends {
+            Some((at, event)) => {
+                (StyleRole::Message, '►', scale.column(*at), format!("{}: {event}", instant(*at)))
+            }
+            None => (StyleRole::Muted, '·', LAST_COLUMN, NONE_SO_FAR.to_owned()),
         };
-        let name = lane.name.clone() + &" ".repeat(indent + from - lane.name.width());
-        let line = format!("●{}{head}", "·".repeat(to.saturating_sub(from)));
-        let mut lead = vec![(StyleRole::Title, name), (style, line)];
-        for text in wrapped(&text, width.saturating_sub(margin)) {
-            let space = " ".repeat(margin.saturating_sub(spans::width(&lead)));
-            lead.push((StyleRole::Text, space + &text));
-            rows.push(std::mem::take(&mut lead));
+        let start_column = scale.column(lane.began);
+        let padding = " ".repeat(name_width + start_column - lane.name.width());
+        let dots = "·".repeat(end_column.saturating_sub(start_column));
+
+        // Only the first row of the description has the name and the timeline before it.
+        let mut row = vec![
+            (StyleRole::Title, format!("{}{padding}", lane.name)),
+            (style, format!("●{dots}{head}")),
+        ];
+        for line in wrapped(&description, width.saturating_sub(text_indent)) {
+            let indent = " ".repeat(text_indent.saturating_sub(spans::width(&row)));
+            row.push((StyleRole::Text, indent + &line));
+            rows.push(row);
+            row = Spans::new();
         }
     }
     rows
+}
+
+/// Maps times to the columns of a timeline.
+struct Scale {
+    start: Instant,
+    duration_us: u64,
+}
+
+impl Scale {
+    /// Returns the scale from the earliest start of a lane to the latest end.
+    fn covering(lanes: &[Lane]) -> Scale {
+        let start = lanes.iter().map(|lane| lane.began).min().unwrap_or_default();
+        let end_times = lanes.iter().filter_map(|lane| lane.ends.as_ref()).map(|(at, _)| *at);
+        let end = end_times.max().unwrap_or(start);
+        Scale { start, duration_us: end.since(start).0.max(1) }
+    }
+
+    fn column(&self, at: Instant) -> usize {
+        let elapsed_us = at.since(self.start).0;
+        let column = elapsed_us * LAST_COLUMN as u64 / self.duration_us;
+        (column as usize).min(LAST_COLUMN)
+    }
 }

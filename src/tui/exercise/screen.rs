@@ -1,22 +1,33 @@
-//! One step of an exercise, a review or the exam: its introduction, the picture, and directly beneath
-//! that the question, the choices and the reply.
+//! Draws one step of an exercise, a review or the exam.
+//!
+//! From the top, the page has an introduction, a *figure* such as the cluster or a chart, and then
+//! the question, the choices and the reply. On a short screen, it gives up its blank rows first and
+//! then the figure. Text that still does not fit can be scrolled.
+//!
+//! `LessonController` holds the current page, and `Lab` the simulated run that the figure shows. A
+//! lesson is `locked` while the learner may not inject faults. A *notice*, or toast, is a short
+//! message to the user at the bottom of the page.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::blocks::{Sheet, Style};
+use super::blocks::{OpenChoices, Sheet, Style};
 use super::task;
 use crate::lessons::Input;
+use crate::lessons::course::player::StepCount;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, OptionState};
+use crate::tui::boards::{lesson_figures, taxonomy};
+use crate::tui::incident;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::lesson_controller::{LessonController, command_for};
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::overview::{Controls, details};
 use crate::tui::page::{self, ending};
 use crate::tui::screen_context::footer::Footer;
-use crate::tui::screen_context::{Context, with_run_view};
+use crate::tui::screen_context::{Context, key_hints, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
@@ -26,66 +37,18 @@ use crate::tui::widgets::scroll;
 use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::{boards, incident};
 
-/// Preferred minimum height of the lesson's diagram, in rows. If the diagram would be shorter, the
+/// Preferred minimum height of the figure, in rows. If the figure would be shorter, the
 /// blank lines between the text's paragraphs are dropped.
 const FIGURE_ROWS_PREFERRED: u16 = 11;
 
-/// How well a lesson step's text and diagram fitted on the screen.
+/// How well a lesson step's text and figure fitted on the screen.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::tui) struct Fit {
     /// Number of rows of lesson text that can only be reached by scrolling.
     pub hidden_rows: usize,
-    /// The area of the lesson's diagram, which is empty if there was no room for it.
+    /// The area of the figure, which is empty if there was no room for it.
     pub figure: Rect,
-}
-
-/// Splits a page into the blocks above its picture and those beneath it. If `is_airy`, the sentences
-/// that lead up to a question go above, as the paragraphs before a task always do.
-fn split(blocks: &[Block], is_airy: bool) -> [Vec<Block>; 2] {
-    let is_request = |it: &Block| matches!(it, Block::Question(_) | Block::Task { .. });
-    let (above, beneath) =
-        blocks.split_at(blocks.iter().position(is_request).unwrap_or(blocks.len()));
-    let (mut above, mut beneath) = (above.to_vec(), beneath.to_vec());
-    if let Some(Block::Question(text)) = beneath.first_mut().filter(|_| is_airy)
-        && let Some((intro, question)) = text.clone().rsplit_once(". ")
-        && question.starts_with(char::is_uppercase)
-        && !intro.contains(['*', '`'])
-    {
-        above.push(Block::Text(format!("{intro}.")));
-        question.clone_into(text);
-    }
-    if let Some(Block::Task { text, done }) = beneath.first_mut()
-        && let Some((intro, task)) = text.clone().rsplit_once("\n\n")
-    {
-        above.extend((!*done).then(|| Block::Text(intro.to_owned())));
-        task.clone_into(text);
-    }
-    [above, beneath]
-}
-
-/// Leaves out the choices that were neither chosen nor right. A short page needs their rows for the
-/// picture.
-fn essential(blocks: &[Block]) -> Vec<Block> {
-    let is_other = |it: &Block| matches!(it, Block::Choice { mark: OptionState::Other, .. });
-    blocks.iter().filter(|it| !is_other(it)).cloned().collect()
-}
-
-/// Lays out the text above the picture and the text beneath it.
-fn lay_out(lesson: &LessonController, blocks: &[Block], style: Style<'_>) -> [Sheet; 2] {
-    let [mut above, beneath] = split(blocks, style.is_spaced).map(|it| style.lay_out(&it));
-    if let Some(puzzle) = lesson.subtitle().filter(|_| lesson.page.beat == 1 && style.is_spaced) {
-        let puzzle = reflow(&[(StyleRole::Accent, puzzle.to_owned())], 0, style.width);
-        above.rows.splice(0..0, puzzle);
-    }
-    [above, beneath]
-}
-
-/// Returns the number of rows of `area` down to the last one that has anything in it.
-fn used_rows(area: Rect, canvas: &Canvas<'_>) -> u16 {
-    let is_used = |row: &Rect| row.positions().any(|at| !canvas.is_blank(at.x, at.y));
-    area.rows().rfind(is_used).map_or(0, |row| row.bottom() - area.y)
 }
 
 /// Draws a lesson's current step over the whole screen.
@@ -97,80 +60,224 @@ pub(in crate::tui) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Fit {
+    // A task, in which the learner injects faults to reach a goal, has a layout of its own.
     if let Some(attempt) = lesson.attempt()
         && task::fits(lab, screen)
     {
         let figure = task::draw(context, lab, lesson, attempt, screen, buf, drawn);
         return Fit { hidden_rows: 0, figure };
     }
-    let (theme, area) = (context.theme, page::area(screen));
-    let mut canvas = Canvas { buf, theme, area };
-    page::draw_header(&lesson.page.title, (lesson.page.beat, lesson.page.of), area, &mut canvas);
-    let rest = draw_keys(context, lab, lesson, split_top(area, 1).1, canvas.buf, drawn);
-    draw_step(context, lab, lesson, rest, &mut canvas, drawn)
+
+    let area = page::area(screen);
+    let mut canvas = Canvas { buf, theme: context.theme, area };
+    let steps = StepCount { reached: lesson.page.beat, total: lesson.page.of };
+    page::draw_header(&lesson.page.title, steps, area, &mut canvas);
+    let (_, below_header) = split_top(area, 1);
+    let body = draw_keys(context, lab, lesson, below_header, canvas.buf, drawn);
+    draw_step(context, lab, lesson, body, &mut canvas, drawn)
 }
 
-/// Draws the step into `rest`, which is what the header and the keys leave of the canvas.
+/// Draws the step into `body`, which is what the header and the keys leave of the canvas.
+///
+/// ```text
+/// above      the introduction
+/// figure     gets the rows that the text leaves
+/// beneath    the question, the choices and the reply, which can scroll
+/// notice     drawn over the last rows
+/// ```
 pub(in crate::tui) fn draw_step(
     context: &Context<'_>,
     lab: &Lab,
     lesson: &LessonController,
-    rest: Rect,
+    body: Rect,
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) -> Fit {
-    let theme = context.theme;
-    let area = canvas.area;
-    let notice = page::notice_rows(context.toast.map(|it| theme.tell(it)).as_deref(), area.width);
-    if !lesson.ending.is_empty() {
-        let hidden_rows = draw_ending(context, lesson, &notice, rest, canvas);
+    let page_area = canvas.area;
+    let toast = context.toast.map(|toast| context.theme.tell(toast));
+    let notice = page::notice_rows(toast.as_deref(), page_area.width);
+    let is_last_page = !lesson.ending.is_empty();
+    if is_last_page {
+        let hidden_rows = draw_ending(context, lesson, &notice, body, canvas);
         return Fit { hidden_rows, ..Fit::default() };
     }
-    let least = min_figure_height(context, lab, lesson, area.width);
-    let style = |is_spaced| Style {
-        theme,
-        width: page::text_width(area),
-        is_spaced,
-        selected: lesson.selected,
-    };
-    let room = |[above, beneath]: &[Sheet; 2]| {
-        usize::from(rest.height).checked_sub(above.rows.len() + beneath.rows.len())
-    };
-    // Besides the picture, an airy page has a blank row around each part.
-    let wanted = if least == 0 { 2 } else { least.max(FIGURE_ROWS_PREFERRED) + 4 };
-    let blocks = &if page::gap(area) > 0 {
-        lesson.page.blocks.clone()
-    } else {
-        essential(&lesson.page.blocks)
-    };
-    let airy =
-        Some(lay_out(lesson, blocks, style(true))).filter(|it| room(it) >= Some(wanted.into()));
-    let gap = u16::from(airy.is_some());
-    let sheets = airy.unwrap_or_else(|| lay_out(lesson, blocks, style(false)));
-    let has_figure = least > 0 && room(&sheets) >= Some(least.into());
-    let ([above, beneath], mut body, mut fit) = (sheets, split_top(rest, gap).1, Fit::default());
-    let mut rows = above.rows;
-    rows.extend((gap > 0 && !rows.is_empty()).then(Spans::new));
+
+    let figure_height_min = min_figure_height(context, lab, lesson, page_area.width);
+    let text = StepText::fit(context, lesson, page_area, body.height, figure_height_min);
+    let has_figure = figure_height_min > 0 && text.leaves(figure_height_min, body.height);
+    let StepText { mut above, mut beneath, gap } = text;
+    if gap > 0 && !above.is_empty() {
+        above.push(Spans::new());
+    }
+
+    let (_, mut free_area) = split_top(body, gap);
+    let mut figure = Rect::default();
     if has_figure {
-        body = draw_rows(&std::mem::take(&mut rows), body, canvas);
-        let gap = if beneath.rows.is_empty() { 0 } else { gap };
-        let kept = beneath.rows.len() as u16 + gap + gap.max(notice.len() as u16);
-        fit.figure = split_top(body, body.height.saturating_sub(kept).max(least)).0;
-        draw_figure(context, lab, lesson, fit.figure, canvas.buf, &mut drawn.hits);
-        // A moving picture changes its height, and the text must not jump with it.
-        let used = if lab.running { fit.figure.height } else { used_rows(fit.figure, canvas) };
-        body = split_top(body, used + gap).1;
+        // The text above a figure does not scroll.
+        free_area = draw_rows(&above, free_area, canvas);
+        above.clear();
+
+        // Give the figure all the rows that the text beneath it and the notice do not need.
+        let figure_gap = if beneath.rows.is_empty() { 0 } else { gap };
+        let bottom_margin = figure_gap.max(notice.len() as u16);
+        let reserved = figure_gap + beneath.rows.len() as u16 + bottom_margin;
+        let figure_height = free_area.height.saturating_sub(reserved).max(figure_height_min);
+        figure = Rect { height: figure_height.min(free_area.height), ..free_area };
+        draw_figure(context, lab, lesson, figure, canvas.buf, &mut drawn.hits);
+
+        // Move the text up to the figure's last drawn row, but not while the run plays: the drawn
+        // height changes then, and the text would jump with it.
+        let used_height = if lab.running { figure.height } else { used_rows(figure, canvas) };
+        let (_, below_figure) = split_top(free_area, used_height + figure_gap);
+        free_area = below_figure;
     }
-    let first = rows.len();
-    rows.extend(beneath.rows);
-    let keys = context.hints().hint(&PAGES);
-    fit.hidden_rows = scroll::draw(&rows, (lesson.scroll, &keys), body, canvas);
-    if let Some((row, choices)) = beneath.choices.filter(|_| fit.hidden_rows == 0) {
-        drawn.rows.extend(choices.places(split_top(body, (first + row) as u16).1));
+    // Without a figure, both parts scroll as one text. With one, `above` is empty by now.
+    beneath.prepend(above);
+    let hidden_rows = draw_scrolled(context, lesson, &beneath, free_area, canvas, drawn);
+
+    let (_, notice_area) = split_bottom(body, notice.len() as u16);
+    clear_area(context.theme, notice_area, canvas.buf);
+    page::draw_last_rows(&notice, body, canvas);
+    Fit { hidden_rows, figure }
+}
+
+/// A step's text, laid out in two parts that have the figure between them.
+struct StepText {
+    above: Vec<Spans>,
+    beneath: Sheet,
+    /// The number of blank rows around each part: 1 or 0.
+    gap: u16,
+}
+
+impl StepText {
+    /// Lays out the text with blank rows if that leaves room for the figure, and otherwise without.
+    fn fit(
+        context: &Context<'_>,
+        lesson: &LessonController,
+        page_area: Rect,
+        body_height: u16,
+        figure_height_min: u16,
+    ) -> StepText {
+        let mut blocks = lesson.page.blocks.clone();
+        let is_short_page = page::gap(page_area) == 0;
+        if is_short_page {
+            // Drop the choices that were neither chosen nor right, to make room for the figure.
+            blocks.retain(|block| !matches!(block, Block::Choice { mark: OptionState::Other, .. }));
+        }
+
+        let style = Style {
+            theme: context.theme,
+            width: page::text_width(page_area),
+            is_spaced: true,
+            selected: lesson.selected,
+        };
+        let spaced = StepText::lay_out(lesson, &blocks, style);
+        // A spaced page needs a blank row above and below each part of the text. There are two
+        // parts if a figure divides the text, and otherwise one.
+        let needed = if figure_height_min > 0 {
+            figure_height_min.max(FIGURE_ROWS_PREFERRED) + 4
+        } else {
+            2
+        };
+        if spaced.leaves(needed, body_height) {
+            return spaced;
+        }
+        StepText::lay_out(lesson, &blocks, Style { is_spaced: false, ..style })
     }
-    clear_area(theme, split_bottom(rest, notice.len() as u16).1, canvas.buf);
-    page::draw_last_rows(&notice, rest, canvas);
-    fit
+
+    fn lay_out(lesson: &LessonController, blocks: &[Block], style: Style<'_>) -> StepText {
+        let SplitPage { above: blocks_above, beneath: blocks_beneath } =
+            split_around_figure(blocks, style.is_spaced);
+
+        let mut above = Vec::new();
+        let is_first_step = lesson.page.beat == 1;
+        if is_first_step
+            && style.is_spaced
+            && let Some(subtitle) = lesson.subtitle()
+        {
+            above = reflow(&[(StyleRole::Accent, subtitle.to_owned())], 0, style.width);
+        }
+        above.extend(style.lay_out(&blocks_above).rows);
+        StepText { above, beneath: style.lay_out(&blocks_beneath), gap: style.is_spaced.into() }
+    }
+
+    /// Returns whether the text leaves at least `rows` of `height` free.
+    fn leaves(&self, rows: u16, height: u16) -> bool {
+        self.above.len() + self.beneath.rows.len() + usize::from(rows) <= usize::from(height)
+    }
+}
+
+/// A page's blocks, on either side of its figure.
+struct SplitPage {
+    above: Vec<Block>,
+    beneath: Vec<Block>,
+}
+
+/// Splits a page into the blocks above its figure and those beneath it, which begin with the
+/// question or the task.
+///
+/// The paragraphs that lead up to a task go above. If `is_spaced`, so do the sentences that lead up
+/// to a question.
+fn split_around_figure(blocks: &[Block], is_spaced: bool) -> SplitPage {
+    let prompt_index = blocks
+        .iter()
+        .position(|block| matches!(block, Block::Question(_) | Block::Task { .. }))
+        .unwrap_or(blocks.len());
+    let mut above = blocks[..prompt_index].to_vec();
+    let mut beneath = blocks[prompt_index..].to_vec();
+
+    match beneath.first_mut() {
+        Some(Block::Question(text)) if is_spaced => {
+            // Split off the last sentence. The capital rules out an abbreviation such as "e.g.". Do
+            // not split after Markdown, in case that separates a pair of delimiters.
+            if let Some((intro, question)) = text.rsplit_once(". ")
+                && question.starts_with(char::is_uppercase)
+                && !intro.contains(['*', '`'])
+            {
+                above.push(Block::Text(format!("{intro}.")));
+                *text = question.to_string();
+            }
+        }
+        Some(Block::Task { text, done }) => {
+            // The last paragraph is the goal. Once the task is done, only the goal is shown.
+            if let Some((intro, goal)) = text.rsplit_once("\n\n") {
+                if !*done {
+                    above.push(Block::Text(intro.to_owned()));
+                }
+                *text = goal.to_string();
+            }
+        }
+        _ => {}
+    }
+    SplitPage { above, beneath }
+}
+
+/// Draws a sheet from the scroll position on. Its choices can be clicked if no row is hidden.
+/// Returns the number of hidden rows.
+fn draw_scrolled(
+    context: &Context<'_>,
+    lesson: &LessonController,
+    sheet: &Sheet,
+    area: Rect,
+    canvas: &mut Canvas<'_>,
+    drawn: &mut Drawn,
+) -> usize {
+    let scroll_keys = context.hints().hint(&PAGES);
+    let hidden_rows = scroll::draw(&sheet.rows, (lesson.scroll, &scroll_keys), area, canvas);
+
+    if hidden_rows == 0
+        && let Some(OpenChoices { first_row, choices }) = &sheet.open_choices
+    {
+        let (_, choices_area) = split_top(area, *first_row as u16);
+        drawn.rows.extend(choices.places(choices_area));
+    }
+    hidden_rows
+}
+
+/// Returns the number of rows of `area` down to the last one that has anything in it.
+fn used_rows(area: Rect, canvas: &Canvas<'_>) -> u16 {
+    let is_used = |row: &Rect| row.positions().any(|at| !canvas.is_blank(at.x, at.y));
+    area.rows().rfind(is_used).map_or(0, |row| row.bottom() - area.y)
 }
 
 /// Draws the last page. Returns the number of rows that do not fit.
@@ -183,13 +290,17 @@ fn draw_ending(
 ) -> usize {
     let width = ending::text_width(area.width);
     let style = Style { theme: context.theme, width, is_spaced: true, selected: None };
-    let rows = ending::rows(lesson.ending.iter().map(|it| (it.label, style.section(&it.blocks))));
-    let body = page::draw_last_rows(notice, split_top(area, 1).1, canvas);
-    let keys = context.hints().hint(&PAGES);
-    scroll::draw(&rows, (lesson.scroll, &keys), body, canvas)
+    let sections =
+        lesson.ending.iter().map(|section| (section.label, style.section(&section.blocks)));
+    let rows = ending::rows(sections);
+
+    let (_, below_gap) = split_top(area, 1);
+    let text_area = page::draw_last_rows(notice, below_gap, canvas);
+    let scroll_keys = context.hints().hint(&PAGES);
+    scroll::draw(&rows, (lesson.scroll, &scroll_keys), text_area, canvas)
 }
 
-/// Returns the minimum height of the current lesson step's diagram, or 0 if it has none.
+/// Returns the minimum height of the current step's figure, or 0 if it has none.
 fn min_figure_height(
     context: &Context<'_>,
     lab: &Lab,
@@ -198,18 +309,20 @@ fn min_figure_height(
 ) -> u16 {
     match lesson.picture() {
         Picture::Off => 0,
-        Picture::Taxonomy => boards::taxonomy::overview_height(width),
-        Picture::Hierarchy => boards::lesson_figures::HIERARCHY_HEIGHT,
-        Picture::Tolerance => boards::lesson_figures::TOLERANCE_HEIGHT,
+        Picture::Taxonomy => taxonomy::overview_height(width),
+        Picture::Hierarchy => lesson_figures::HIERARCHY_HEIGHT,
+        Picture::Tolerance => lesson_figures::TOLERANCE_HEIGHT,
         _ if incident::is_shown(lab) || lab.details => incident::ROWS_MIN,
-        _ => with_run_view(context, lab, |moment, options| {
-            choose_overview::with_figure(lab, lesson, moment, |figure| {
+        _ => with_run_view(context, lab, |run, options| {
+            choose_overview::with_figure(lab, lesson, run, |figure| {
                 figure.min_height(options, width)
             })
         }),
     }
 }
 
+/// Draws the reference diagram that the step names, or else a view of the run: the replay of a real
+/// outage, the detail panes if the learner has opened them, or the overview.
 fn draw_figure(
     context: &Context<'_>,
     lab: &Lab,
@@ -219,37 +332,31 @@ fn draw_figure(
     hits: &mut Vec<Hit>,
 ) {
     match lesson.picture() {
-        Picture::Taxonomy => return boards::taxonomy::draw_overview(context.theme, area, buf),
-        Picture::Hierarchy => {
-            return boards::lesson_figures::draw_hierarchy(context.theme, area, buf);
-        }
+        Picture::Taxonomy => taxonomy::draw_overview(context.theme, area, buf),
+        Picture::Hierarchy => lesson_figures::draw_hierarchy(context.theme, area, buf),
         Picture::Tolerance => {
-            let hidden = lesson.tutor().cells_to_predict();
-            return boards::lesson_figures::draw_tolerance(context.theme, &hidden, area, buf);
+            let hidden_cells = lesson.tutor().cells_to_predict();
+            lesson_figures::draw_tolerance(context.theme, &hidden_cells, area, buf);
         }
-        _ => {}
-    }
-    if incident::is_shown(lab) {
-        // The incident view adds its own margin, so widen the area by a column on each side. Clear
-        // its key hints, because the lesson page lists the keys.
-        let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
-        let controls = crate::tui::overview::Controls {
-            keys: Vec::new(),
-            said: None,
-            ..crate::tui::screen_context::key_hints::run_controls(context, lab)
-        };
-        incident::draw(lab, &controls, context.theme, area, buf);
-        return;
-    }
-    with_run_view(context, lab, |moment, options| {
-        if lab.details {
-            crate::tui::overview::details::draw(&moment, options, area, buf, hits);
-        } else {
-            choose_overview::with_figure(lab, lesson, moment, |figure| {
+        _ if incident::is_shown(lab) => draw_incident(context, lab, area, buf),
+        _ if lab.details => with_run_view(context, lab, |run, options| {
+            details::draw(&run, options, area, buf, hits);
+        }),
+        _ => with_run_view(context, lab, |run, options| {
+            choose_overview::with_figure(lab, lesson, run, |figure| {
                 figure.draw(options, area, buf, hits);
             });
-        }
-    });
+        }),
+    }
+}
+
+fn draw_incident(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer) {
+    // The incident view adds its own margin, so widen the area by a column on each side. Clear
+    // its key hints, because the lesson page lists the keys.
+    let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
+    let controls =
+        Controls { keys: Vec::new(), said: None, ..key_hints::run_controls(context, lab) };
+    incident::draw(lab, &controls, context.theme, area, buf);
 }
 
 /// Draws the key hints at the bottom, with the bar of failure classes above them if the learner may
@@ -262,65 +369,95 @@ fn draw_keys(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Rect {
-    let (needed, optional) = step_key_hints(context, lab, lesson);
-    let rows = Footer::new(context, needed, optional).rows(
-        Row::new(context.theme),
-        area.width.into(),
-        false,
-    );
-    let rest = context.draw_keys(&rows, area, buf, drawn);
+    let StepHints { needed, optional } = step_key_hints(context, lab, lesson);
+    let footer = Footer::new(context, needed, optional);
+    let is_roomy = false;
+    let footer_rows = footer.rows(Row::new(context.theme), area.width.into(), is_roomy);
+    let above_footer = context.draw_keys(&footer_rows, area, buf, drawn);
     if lesson.locked().is_some() {
-        return rest;
+        return above_footer;
     }
-    let rows = failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width);
-    context.draw_keys(&rows, rest, buf, drawn)
+
+    let class_rows =
+        failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width);
+    context.draw_keys(&class_rows, above_footer, buf, drawn)
 }
 
-type Keys = Vec<KeyHint>;
+/// A step's own key hints.
+pub(in crate::tui) struct StepHints {
+    /// Always shown.
+    pub needed: Vec<KeyHint>,
+    /// Shown only if there is room.
+    pub optional: Vec<KeyHint>,
+}
 
-/// Returns the step's own key hints: those that are always shown, and those that
-/// are shown only if there is room.
+/// Lists the keys of the current step, without those that all screens share.
 pub(in crate::tui) fn step_key_hints(
     context: &Context<'_>,
     lab: &Lab,
     lesson: &LessonController,
-) -> (Keys, Keys) {
+) -> StepHints {
     if let Some(attempt) = lesson.attempt() {
         return task::key_hints(context, lab, lesson, attempt);
     }
-    let named = |(action, does): (Action, &str)| {
-        let key = Some(context.keymap.key(action)).filter(|key| !key.is_empty());
-        Some((key.filter(|_| context.refusal(action.into()).is_none())?, does.to_owned()))
-    };
-    let (mut needed, is_task) = (Keys::new(), lesson.locked().is_none());
-    if is_task {
+    let needed = needed_key_hints(context, lab, lesson);
+    let optional = Vec::from_iter(optional_key_hint(context, lesson));
+    StepHints { needed, optional }
+}
+
+fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController) -> Vec<KeyHint> {
+    let mut hints = Vec::new();
+    let may_inject = lesson.locked().is_none();
+    if may_inject {
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
-        needed.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
-        needed.extend(named((Action::Heal, "heal")));
+        hints.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
+        hints.extend(action_hint(context, Action::Heal, "heal"));
     }
+
     for offer in &lesson.page.offers {
-        let key =
-            command_for(&offer.input).map_or(offer.key.clone(), |it| context.hints().name(it));
-        if !matches!(offer.input, Input::Back | Input::FreePlay) {
-            needed.push((key, offer.does.to_owned()));
+        // The footer lists these two among the keys that all screens share.
+        if matches!(offer.input, Input::Back | Input::FreePlay) {
+            continue;
         }
+        let key = match command_for(&offer.input) {
+            Some(command) => context.hints().name(command),
+            None => offer.key.clone(),
+        };
+        hints.push((key, offer.does.to_owned()));
     }
-    let offered = |(command, does): (Command, &str)| {
-        lesson.offers(command).then(|| (context.hints().name(command), does.to_owned()))
-    };
-    let others = [
+
+    for (command, label) in [
         (Command::SkipTask, "skip task"),
         (Command::Practise, "practise"),
         (Command::OpenIncident, "real outage"),
-    ];
-    needed.extend(others.into_iter().filter_map(offered));
-    let tools: &[(Action, &str)] = match lesson.picture() {
-        _ if lesson.is_over() => &[],
-        _ if is_task => &[(Action::Switches, "mechanisms")],
-        picture if picture.shows_run() => &[(Action::Why, "why")],
-        _ => &[(Action::Taxonomy, "failure classes")],
-    };
-    let optional = tools.iter().copied().filter_map(named).collect();
-    needed.retain(|(key, _)| !key.is_empty());
-    (needed, optional)
+    ] {
+        if lesson.offers(command) {
+            hints.push((context.hints().name(command), label.to_owned()));
+        }
+    }
+    hints.retain(|(key, _)| !key.is_empty());
+    hints
+}
+
+/// Returns the hint for the tool that is most useful in this step.
+fn optional_key_hint(context: &Context<'_>, lesson: &LessonController) -> Option<KeyHint> {
+    let may_inject = lesson.locked().is_none();
+    if lesson.is_over() {
+        None
+    } else if may_inject {
+        action_hint(context, Action::Switches, "mechanisms")
+    } else if lesson.picture().shows_run() {
+        action_hint(context, Action::Why, "why")
+    } else {
+        action_hint(context, Action::Taxonomy, "failure classes")
+    }
+}
+
+/// Returns the hint for an action, unless it has no key or does not work now.
+fn action_hint(context: &Context<'_>, action: Action, label: &str) -> Option<KeyHint> {
+    let key = context.keymap.key(action);
+    if key.is_empty() || context.refusal(action.into()).is_some() {
+        return None;
+    }
+    Some((key, label.to_owned()))
 }

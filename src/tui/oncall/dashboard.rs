@@ -1,5 +1,18 @@
-//! The dashboard: the page, the clients' charts, the nodes, the logs and the learner's probes.
+//! Draws the dashboard, on which the learner investigates an incident:
+//!
+//! ```text
+//! header       the case, the error budget and the time that is left
+//! banner       the "page", which is the alert that called the learner
+//! charts       the clients' requests
+//! table        a row for each node
+//! panels       the logs, and the learner's *steps* (probes and actions)
+//! controls     the keys, and the question to answer
+//! ```
+//!
+//! The header, banner, table and controls are always drawn. The charts shrink or go on a small
+//! screen, and the panels get the rows that remain.
 
+use itertools::Itertools;
 use ratatui::layout::Rect;
 
 use super::{charts, controls, guide, node_table, text};
@@ -8,7 +21,7 @@ use crate::oncall::guide::Advice;
 use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::alerts::ALERT_WINDOW;
 use crate::oncall::observe::probe::PROBE_TIME;
-use crate::oncall::observe::telemetry::{LogLine, before};
+use crate::oncall::observe::telemetry::{LogLine, Telemetry, before};
 use crate::oncall::{Node, risk};
 use crate::oracles::finding::format_exact;
 use crate::tui::input::command::{Command, UP_DOWN};
@@ -18,167 +31,242 @@ use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The width from which the logs and the learner's steps are side by side.
-const TWO_PANELS: usize = 110;
-/// The rows that the logs and the learner's steps need, with their headings.
-const PANEL_MIN: usize = 3;
-const BUDGET_BAR: usize = 12;
+/// The width from which the header has the error budget, and the logs and steps are side by side.
+const WIDE_FROM: usize = 110;
+/// The height from which the banner has all its paragraphs.
+const FULL_BANNER_FROM: usize = 30;
+/// The height from which the logs and steps have a blank row above and below them.
+const SPACING_FROM: usize = 34;
+/// The rows that the charts leave for the panels: a heading and one line.
+const PANEL_HEIGHT_MIN: usize = 2;
+/// The clients' first chart gets one row for this many rows of the screen, up to a maximum.
+const SCREEN_ROWS_PER_CHART_ROW: usize = 11;
+const CHART_HEIGHT_MAX: usize = 6;
+/// Side by side, the logs get this share of the width, up to a maximum. That includes the gap.
+const LOGS_WIDTH_TWENTIETHS: u16 = 11;
+const LOGS_WIDTH_MAX: u16 = 80;
+const PANEL_GAP: u16 = 2;
+/// The columns that a frame may leave blank at the two edges of the screen together.
+const MARGINS: usize = 2;
+const BUDGET_BAR_WIDTH: usize = 12;
 
+/// Draws the dashboard. In the guided case, `advice` replaces the usual keys.
 pub(super) fn draw(
     frame: &mut Frame<'_, '_>,
-    seen: &Dashboard,
+    dashboard: &Dashboard,
     selected: Node,
     advice: Option<Advice>,
     drawn: &mut Drawn,
 ) {
     let height = usize::from(frame.area.height);
-    let mut rows = vec![frame.header(&text::titles(seen.number, seen.is_exam), clock(frame, seen))];
-    rows.extend(frame.banner("PAGED", StyleRole::Failure, &text::page(seen, height >= 30)));
-    let table = node_table::rows(frame, &seen.telemetry, selected);
+    let banner = text::banner(dashboard, height >= FULL_BANNER_FROM);
+    let mut rows = vec![header(frame, dashboard)];
+    rows.extend(frame.banner("PAGED", StyleRole::Failure, &banner));
+
+    let table = node_table::rows(frame, &dashboard.telemetry, Some(selected));
     let controls = match advice {
         Some(advice) => guide::rows(frame, advice, selected),
-        None => controls::rows(frame, seen, selected),
+        None => controls::rows(frame, dashboard, selected),
     };
-    let mut charts = charts::clients(frame, seen, (height / 11).clamp(1, 6));
-    // On a small screen the heading of the nodes gives way first, and then all but that of the charts.
-    match (rows.len() + charts.len() + table.len() + controls.len() + PANEL_MIN)
-        .saturating_sub(height + 1)
-    {
+    let essential_rows = rows.len() + table.len() + controls.len();
+    rows.extend(fitted_charts(frame, dashboard, essential_rows));
+
+    // A click on a node's row selects it. The table's first row has the headings.
+    for Node(index) in dashboard.telemetry.system.nodes() {
+        let y = frame.area.y + (rows.len() + 1 + index) as u16;
+        drawn.rows.push((Rect { y, height: 1, ..frame.area }, index));
+    }
+    rows.extend(table);
+
+    let mut rows_below_panels = controls.len();
+    if height >= SPACING_FROM {
+        rows.push(frame.row());
+        rows_below_panels += 1;
+    }
+    let panel_height = height.saturating_sub(rows.len() + rows_below_panels);
+    frame.draw_rows(0, &rows);
+    draw_panels(frame, dashboard, rows.len(), panel_height);
+    frame.draw_rows(height.saturating_sub(controls.len()).max(rows.len()), &controls);
+}
+
+/// Returns as much of the clients' charts as fits on the screen with `essential_rows` other rows.
+fn fitted_charts<'a>(
+    frame: &Frame<'a, '_>,
+    dashboard: &Dashboard,
+    essential_rows: usize,
+) -> Vec<Row<'a>> {
+    let height = usize::from(frame.area.height);
+    let chart_height = (height / SCREEN_ROWS_PER_CHART_ROW).clamp(1, CHART_HEIGHT_MAX);
+    let mut charts = charts::clients(frame, dashboard, chart_height);
+
+    // If one row is missing, drop the last one, which is the NODES heading. If more are missing,
+    // keep only the first, which is the CLIENTS heading with its counts of bad requests.
+    let excess = (essential_rows + charts.len() + PANEL_HEIGHT_MIN).saturating_sub(height);
+    match excess {
         0 => {}
         1 => _ = charts.pop(),
         _ => charts.truncate(1),
     }
-    // That goes too if it would push keys off the screen.
-    if rows.len() + charts.len() + table.len() + controls.len() > height {
+    // Drop that heading too if it would push the controls off the screen.
+    if essential_rows + charts.len() > height {
         charts.clear();
     }
-    rows.extend(charts);
-    for node in seen.telemetry.system.nodes() {
-        let y = frame.area.y + (rows.len() + 1 + node.0) as u16;
-        drawn.rows.push((Rect { y, height: 1, ..frame.area }, node.0));
-    }
-    rows.extend(table);
-    let is_roomy = height >= 34;
-    rows.extend(is_roomy.then(|| frame.row()));
-    let room = height.saturating_sub(rows.len() + controls.len() + usize::from(is_roomy));
-    frame.draw_rows(0, &rows);
-    draw_panels(frame, seen, rows.len(), room);
-    frame.draw_rows(height.saturating_sub(controls.len()).max(rows.len()), &controls);
+    charts
 }
 
-/// Returns the time, and the error budget if there is room.
-pub(super) fn clock<'a>(frame: &Frame<'a, '_>, seen: &Dashboard) -> Row<'a> {
-    let (telemetry, mut row) = (&seen.telemetry, frame.row());
-    if frame.width() >= TWO_PANELS {
-        let bad = telemetry.traffic_since(before(telemetry.paged_at, ALERT_WINDOW)).bad();
-        let used = bad * 100 / text::ERROR_BUDGET;
-        let filled = (used as usize * BUDGET_BAR).div_ceil(100).min(BUDGET_BAR);
-        row.add(StyleRole::Muted, "error budget ");
-        row.add(StyleRole::Failure, "█".repeat(filled));
-        row.add(StyleRole::Border, "·".repeat(BUDGET_BAR - filled));
-        row.add(
-            StyleRole::Muted,
-            if used < 100 { format!(" {used}% used   ") } else { " spent   ".into() },
-        );
-    }
-    let time = match seen.steps_left {
-        0 if seen.has_overtime() => "time for repairs only".to_owned(),
-        0 => "no time left".to_owned(),
-        left => format!("{} of {} left", english::count(left, "step"), format_exact(PROBE_TIME)),
+/// Returns the top row: the title, the error budget if it fits, and the time that is left.
+pub(super) fn header<'a>(frame: &Frame<'a, '_>, dashboard: &Dashboard) -> Row<'a> {
+    let budget = if frame.width() >= WIDE_FROM {
+        error_budget(frame, &dashboard.telemetry)
+    } else {
+        frame.row()
     };
-    row.say(StyleRole::Accent, time)
+    let time_left = match dashboard.steps_left {
+        0 if dashboard.is_ongoing() => "time for repairs only".to_owned(),
+        0 => "no time left".to_owned(),
+        steps => format!("{} of {} left", english::count(steps, "step"), format_exact(PROBE_TIME)),
+    };
+    let titles = text::titles(dashboard.number, dashboard.is_exam);
+    frame.header(&titles, budget.say(StyleRole::Accent, time_left))
 }
 
-/// Draws the logs and the learner's steps in `room` rows, starting at row `top`.
-fn draw_panels(frame: &mut Frame<'_, '_>, seen: &Dashboard, top: usize, room: usize) {
-    let (whole, width) = (frame.area, frame.width());
-    if width < TWO_PANELS {
-        let has_steps = !seen.readings.is_empty() || !seen.actions.is_empty();
-        let mut rows = if has_steps {
-            steps(frame, seen, room, &frame.hints.name(Command::Logs))
-        } else {
-            Vec::new()
-        };
-        rows.extend(logs(
-            frame,
-            seen,
-            room.saturating_sub(rows.len()),
-            &frame.hints.name(Command::Logs),
-        ));
-        return frame.draw_rows(top, &rows);
+/// Draws a bar of the incident's bad requests as a share of those that it may cost. The count
+/// includes the requests that raised the first alert.
+fn error_budget<'a>(frame: &Frame<'a, '_>, telemetry: &Telemetry) -> Row<'a> {
+    let bad_requests = telemetry.traffic_since(before(telemetry.paged_at, ALERT_WINDOW)).bad();
+    let percent = bad_requests * 100 / text::ERROR_BUDGET;
+    let filled = (percent as usize * BUDGET_BAR_WIDTH).div_ceil(100).min(BUDGET_BAR_WIDTH);
+    let usage = if percent < 100 { format!(" {percent}% used   ") } else { " spent   ".into() };
+    frame
+        .row()
+        .say(StyleRole::Muted, "error budget ")
+        .say(StyleRole::Failure, "█".repeat(filled))
+        .say(StyleRole::Border, "·".repeat(BUDGET_BAR_WIDTH - filled))
+        .say(StyleRole::Muted, usage)
+}
+
+/// Draws the logs and the learner's steps in `height` rows, starting at row `top`.
+fn draw_panels(frame: &mut Frame<'_, '_>, dashboard: &Dashboard, top: usize, height: usize) {
+    let logs_key = frame.hints.name(Command::Logs);
+    // On a narrow screen, stack the panels. The steps come first, and the logs get what is left.
+    if frame.width() < WIDE_FROM {
+        let mut rows = Vec::new();
+        if !dashboard.probe_results.is_empty() || !dashboard.actions.is_empty() {
+            rows = steps(frame, dashboard, height, &logs_key);
+        }
+        rows.extend(logs(frame, dashboard, height.saturating_sub(rows.len()), &logs_key));
+        frame.draw_rows(top, &rows);
+        return;
     }
-    let left = (whole.width * 11 / 20).min(80);
-    frame.area = Rect { width: left - 2, ..whole };
-    frame.draw_rows(top, &logs(frame, seen, room, &frame.hints.name(Command::Logs)));
-    frame.area = Rect { x: whole.x + left, width: whole.width - left, ..whole };
-    frame.draw_rows(top, &steps(frame, seen, room, &frame.hints.name(Command::Logs)));
+
+    // Put the logs on the left and the steps on the right, by narrowing the frame to each in turn.
+    let whole = frame.area;
+    let left_width = (whole.width * LOGS_WIDTH_TWENTIETHS / 20).min(LOGS_WIDTH_MAX);
+    frame.area = Rect { width: left_width - PANEL_GAP, ..whole };
+    frame.draw_rows(top, &logs(frame, dashboard, height, &logs_key));
+    frame.area = Rect { x: whole.x + left_width, width: whole.width - left_width, ..whole };
+    frame.draw_rows(top, &steps(frame, dashboard, height, &logs_key));
     frame.area = whole;
 }
 
-/// Returns the newest distinct log lines, oldest first, under a heading.
+/// Returns a heading and the newest distinct log lines that fit in `height` rows, oldest first. The
+/// heading names the `key` that shows all, unless that is empty.
 pub(super) fn logs<'a>(
     frame: &Frame<'a, '_>,
-    seen: &Dashboard,
-    room: usize,
+    dashboard: &Dashboard,
+    height: usize,
     key: &str,
 ) -> Vec<Row<'a>> {
-    if room < 2 {
+    if height < 2 {
         return Vec::new();
     }
-    let mut lines: Vec<&LogLine> = Vec::new();
-    for line in seen.telemetry.log.iter().rev() {
-        let is_new = lines.iter().all(|it| (it.source, it.event) != (line.source, line.event));
-        lines.extend((is_new && lines.len() + 1 < room).then_some(line));
-    }
-    let (more, both) =
-        (format!("{key} shows all"), format!("seconds since the page; {key} shows all"));
-    let notes: &[&str] = if key.is_empty() { &["seconds since the page"] } else { &[&both, &more] };
-    let rows = lines.iter().rev().map(|line| frame.log_row(&seen.telemetry, line));
-    [frame.heading("LOGS", notes, frame.width())].into_iter().chain(rows).collect()
-}
-
-/// Returns the newest probes and actions that fit, oldest first, under a heading. It names the
-/// `key` that shows all, unless that is empty.
-pub(super) fn steps<'a>(
-    frame: &Frame<'a, '_>,
-    seen: &Dashboard,
-    room: usize,
-    key: &str,
-) -> Vec<Row<'a>> {
-    let (all, mut rows, mut shown) = (text::steps(seen), Vec::new(), 0);
-    for (_, title, result) in all.iter().rev() {
-        let lines = wrapped(&format!("{title}: {result}"), frame.width() - 2);
-        if shown > 0 && rows.len() + lines.len() >= room {
-            break;
+    let mut newest: Vec<&LogLine> = Vec::new();
+    for line in dashboard.telemetry.log.iter().rev() {
+        let is_repeat =
+            newest.iter().any(|newer| newer.source == line.source && newer.event == line.event);
+        let has_room_below_heading = newest.len() + 1 < height;
+        if !is_repeat && has_room_below_heading {
+            newest.push(line);
         }
-        let row = |(index, line): (usize, String)| match line.strip_prefix(title.as_str()) {
-            Some(rest) if index == 0 => frame
-                .row()
-                .say(StyleRole::Title, title.clone())
-                .say(StyleRole::Text, rest.to_owned()),
-            _ => frame.row().say(StyleRole::Text, format!("  {line}")),
-        };
-        rows.splice(0..0, lines.into_iter().enumerate().map(row));
-        shown += 1;
     }
-    if all.is_empty() && !seen.is_exam {
-        rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.hints.hint(&UP_DOWN)));
-    }
-    let is_cut = shown < all.len() || frame.width() + 2 >= usize::from(frame.buf.area.width);
-    let note = format!("{key} shows all, and the logs");
-    let notes: &[&str] = if is_cut && !key.is_empty() { &[&note] } else { &[] };
-    rows.insert(0, frame.heading("YOUR STEPS", notes, frame.width()));
-    rows.truncate(room);
+
+    let heading = if key.is_empty() {
+        frame.heading("LOGS", &["seconds since the page"], frame.width())
+    } else {
+        let long = format!("seconds since the page; {key} shows all");
+        let short = format!("{key} shows all");
+        frame.heading("LOGS", &[&long, &short], frame.width())
+    };
+    let mut rows = vec![heading];
+    rows.extend(newest.iter().rev().map(|line| frame.log_row(&dashboard.telemetry, line)));
     rows
 }
 
-/// Returns the page, the learner's latest step and the selected node's metrics as sentences.
-pub(super) fn aloud(seen: &Dashboard, selected: Node) -> String {
-    let cells = node_table::cells(&seen.telemetry, selected);
-    let cells: Vec<String> =
-        cells.iter().map(|([name, _], cell)| format!("{name} {cell}")).collect();
-    let latest = text::steps(seen).pop().map(|(_, title, result)| format!("{title}: {result}."));
-    let lead = latest.unwrap_or_else(|| text::page(seen, true).join(" "));
-    let risk = risk::of(seen, selected).map(|it| text::risk(seen.telemetry.system, selected, it));
-    format!("{lead} {}. {}", cells.join(", "), risk.unwrap_or_default()).trim_end().to_owned()
+/// Returns a heading and the newest probes and actions that fit in `height` rows, oldest first. The
+/// heading names the `key` that shows all, unless that is empty.
+pub(super) fn steps<'a>(
+    frame: &Frame<'a, '_>,
+    dashboard: &Dashboard,
+    height: usize,
+    key: &str,
+) -> Vec<Row<'a>> {
+    let steps = text::steps(dashboard);
+    let mut rows = Vec::new();
+    let mut shown = 0;
+    // Add steps from the newest, while they leave a row for the heading. Always add the newest.
+    for step in steps.iter().rev() {
+        let older_rows = step_rows(frame, step);
+        if shown > 0 && rows.len() + older_rows.len() >= height {
+            break;
+        }
+        rows.splice(0..0, older_rows);
+        shown += 1;
+    }
+    if steps.is_empty() && !dashboard.is_exam {
+        rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.hints.hint(&UP_DOWN)));
+    }
+
+    // Name the key if some steps are left out. Name it also if this panel has the full width,
+    // because it is then stacked above the logs and may have displaced them.
+    let is_full_width = frame.width() + MARGINS >= usize::from(frame.buf.area.width);
+    let may_hide_something = shown < steps.len() || is_full_width;
+    let note = format!("{key} shows all, and the logs");
+    let notes: &[&str] = if may_hide_something && !key.is_empty() { &[&note] } else { &[] };
+    rows.insert(0, frame.heading("YOUR STEPS", notes, frame.width()));
+    rows.truncate(height);
+    rows
+}
+
+/// Wraps a step, with its title in bold and its later rows indented.
+fn step_rows<'a>(frame: &Frame<'a, '_>, step: &text::Step) -> Vec<Row<'a>> {
+    let mut rows = Vec::new();
+    for line in wrapped(&step.text(), frame.width() - 2) {
+        if rows.is_empty()
+            && let Some(after_title) = line.strip_prefix(step.title.as_str())
+        {
+            let title = frame.row().say(StyleRole::Title, step.title.clone());
+            rows.push(title.say(StyleRole::Text, after_title.to_owned()));
+        } else {
+            rows.push(frame.row().say(StyleRole::Text, format!("  {line}")));
+        }
+    }
+    rows
+}
+
+/// Returns the text for a screen reader: the learner's latest step or else the page, and then the
+/// selected node's metrics.
+pub(super) fn aloud(dashboard: &Dashboard, selected: Node) -> String {
+    let telemetry = &dashboard.telemetry;
+    let opening = match text::steps(dashboard).last() {
+        Some(step) => format!("{}.", step.text()),
+        None => text::banner(dashboard, true).join(" "),
+    };
+    let cells = node_table::cells(telemetry, selected);
+    let metrics = cells.iter().map(|cell| format!("{} {}", cell.heading, cell.value)).join(", ");
+    match risk::of(dashboard, selected) {
+        Some(risk) => {
+            format!("{opening} {metrics}. {}", text::risk(telemetry.system, selected, risk))
+        }
+        None => format!("{opening} {metrics}."),
+    }
 }

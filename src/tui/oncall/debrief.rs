@@ -1,12 +1,28 @@
-//! Draws the debrief.
+//! Draws the debrief that follows a case.
+//!
+//! Its first page has the marks, and is condensed until it fits the screen. Its second page has
+//! every detail, and scrolls. The text of both comes from a [`Report`].
+//!
+//! The first page has these sections. Those in brackets appear only if there is room.
+//!
+//! ```text
+//! DIAGNOSIS, RESPONSE   the learner's two marks
+//! WHAT IT WAS           the hidden faults
+//! [causal chain]        fault, error and failure
+//! [evidence]            the observations that rule classes in or out
+//! RECOMMENDED           the best response
+//! RERUNS                the bad requests with each possible response
+//! STILL OPEN            what is still broken or unknown
+//! ```
 
 use unicode_width::UnicodeWidthStr;
 
 use super::controls::CHARTS;
-use super::text::{self, Advice, Grade, Report, Verdict};
+use super::text::{self, Advice, Evidence, Grade, Report, RerunLine, Verdict};
 use crate::english;
 use crate::oncall::Class;
-use crate::oncall::history::History;
+use crate::oncall::debrief::WAITING;
+use crate::oncall::history::{History, Tally};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
@@ -16,10 +32,16 @@ use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The number of latest cases that the header counts.
-const RECENT: usize = 10;
-const BAR_MAX: usize = 60;
+const RECENT_CASES: usize = 10;
+const BAR_WIDTH_MAX: usize = 60;
 /// The width of the labels that begin a section.
-const LABEL: usize = 13;
+const LABEL_WIDTH: usize = 13;
+/// The width that a row of the table of reruns needs beside its label.
+const FIGURES_WIDTH: usize = 42;
+
+// The theme names its colours after the stages of a fault. These say what they mean here.
+const GOOD_STYLE: StyleRole = StyleRole::Contained;
+const WARNING_STYLE: StyleRole = StyleRole::Active;
 
 /// How much the first page says.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,120 +53,177 @@ enum Density {
     Tightest,
 }
 
-/// Draws the marks or the details, and returns how far they can be scrolled.
-pub(super) fn draw(
+/// Draws the first page, and returns how far it can be scrolled.
+pub(super) fn draw_marks(
     frame: &mut Frame<'_, '_>,
-    (report, history): (&Report, &History),
-    is_detailed: bool,
+    report: &Report,
+    history: &History,
     scroll: usize,
 ) -> usize {
-    let (right, played) = history.recent(RECENT);
-    let score = frame
-        .row()
-        .say(StyleRole::Muted, format!("diagnoses: {right} of your last {played} right"));
-    let header = frame.header(&[format!("case {}: debrief", report.number)], score);
-    let keys: [(&[Command], &str); 4] = [
-        (&[CHARTS], "details"),
-        (&[Command::CaseLesson], "lesson"),
-        (&LEVELS, "other level"),
-        (&[Action::Share.into()], "share"),
-    ];
-    if is_detailed {
-        let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
-        let notes = report.notes.iter().flat_map(|text| frame.paragraph(StyleRole::Muted, text));
-        let actions = actions(frame, report, usize::MAX).into_iter().chain(notes).collect();
-        let mut sections = vec![
-            chain,
-            evidence(frame, report),
-            report
-                .bystander
-                .iter()
-                .flat_map(|[long, _]| frame.paragraph(StyleRole::Text, long))
-                .collect(),
-            recommendation(frame, report),
-            actions,
-            lookalikes(frame, report),
-            record(frame, history),
-            labelled(frame, "STILL OPEN", StyleRole::Active, &report.follow_up().join(" ")),
-        ];
-        sections.retain(|rows| !rows.is_empty());
-        let footer = frame.full_footer(frame.row(), &[(&UP_DOWN, "scroll")]);
-        return frame.draw_scrolled((header, &sections.join(&frame.row()), footer), scroll);
+    let next_case = frame.main_key(&format!("Next case, level {}", history.level() as u8));
+    let footer = frame.footer(
+        next_case,
+        &[(&[CHARTS], "details"), (&[Command::CaseLesson], "lesson")],
+        &[(&LEVELS, "other level"), (&[Action::Share.into()], "share")],
+    );
+    let toast_rows = frame.toast.map_or(0, |toast| frame.paragraph(StyleRole::Accent, toast).len());
+    // The body gets what the one-row header, any notification and the footer leave.
+    let height = usize::from(frame.area.height).saturating_sub(1 + toast_rows + footer.len());
+
+    // Use the first density that fits. If none does, the tightest one scrolls.
+    let mut body = Vec::new();
+    for density in [Density::Roomy, Density::Tight, Density::Tightest] {
+        body = marks_page(frame, report, density, height);
+        if body.len() <= height {
+            break;
+        }
     }
-    let next = frame.main_key(&format!("Next case, level {}", history.level() as u8));
-    let footer = frame.footer(next, &keys[..2], &keys[2..]);
-    let notice = frame.toast.map_or(0, |text| frame.paragraph(StyleRole::Accent, text).len());
-    let room = usize::from(frame.area.height).saturating_sub(1 + notice + footer.len());
-    let layouts = [Density::Roomy, Density::Tight, Density::Tightest];
-    let mut bodies = layouts.into_iter().map(|density| marks(frame, report, density, room));
-    let body = bodies.find(|rows| rows.len() <= room);
-    let body = body.unwrap_or_else(|| marks(frame, report, Density::Tightest, room));
-    frame.draw_scrolled((header, &body, footer), scroll)
+    frame.draw_scrolled(header(frame, report, history), &body, footer, scroll)
 }
 
-/// Returns the first page. It always ends with what is still open.
-fn marks<'a>(
+/// Draws the second page, and returns how far it can be scrolled.
+pub(super) fn draw_details(
+    frame: &mut Frame<'_, '_>,
+    report: &Report,
+    history: &History,
+    scroll: usize,
+) -> usize {
+    let bystander = match &report.bystander {
+        Some(bystander) => frame.paragraph(StyleRole::Text, &bystander.long),
+        None => Vec::new(),
+    };
+    let mut reruns = rerun_table(frame, report, usize::MAX);
+    reruns.extend(paragraphs(frame, StyleRole::Muted, &report.notes));
+    let mut sections = vec![
+        causal_chain(frame, report),
+        evidence(frame, report),
+        bystander,
+        recommendation(frame, report),
+        reruns,
+        lookalikes(frame, report),
+        results_by_class(frame, history),
+        labelled(frame, "STILL OPEN", WARNING_STYLE, &report.follow_up().join(" ")),
+    ];
+    sections.retain(|rows| !rows.is_empty());
+
+    let body = sections.join(&frame.row());
+    let footer = frame.full_footer(frame.row(), &[(&UP_DOWN, "scroll")]);
+    frame.draw_scrolled(header(frame, report, history), &body, footer, scroll)
+}
+
+fn header<'a>(frame: &Frame<'a, '_>, report: &Report, history: &History) -> Row<'a> {
+    let Tally { right, played } = history.recent(RECENT_CASES);
+    let score = format!("diagnoses: {right} of your last {played} right");
+    let title = format!("case {}: debrief", report.number);
+    frame.header(&[title], frame.row().say(StyleRole::Muted, score))
+}
+
+/// Lays out the first page for `height` rows. It always ends with what is still open.
+fn marks_page<'a>(
     frame: &Frame<'a, '_>,
     report: &Report,
     density: Density,
-    room: usize,
+    height: usize,
 ) -> Vec<Row<'a>> {
-    let marks = [("DIAGNOSIS", &report.diagnosis), ("RESPONSE", &report.response)];
-    let mut sections: Vec<_> =
-        marks.iter().filter_map(|(name, it)| Some(verdict(frame, name, it.as_ref()?))).collect();
-    let open = if density == Density::Tightest && !report.open.broken.is_empty() {
-        report.open.broken.clone()
-    } else {
-        report.follow_up()
-    };
-    let findings =
-        if density == Density::Tightest { &report.names } else { &report.findings.join(" ") };
-    let bystander =
-        report.bystander.as_ref().map_or("", |it| &it[usize::from(density == Density::Tightest)]);
-    let findings = format!("{findings} {bystander}");
-    sections.push(labelled(frame, "WHAT IT WAS", StyleRole::Title, findings.trim_end()));
+    let mut sections = Vec::new();
+    if let Some(diagnosis) = &report.diagnosis {
+        sections.push(verdict(frame, "DIAGNOSIS", diagnosis));
+    }
+    if let Some(response) = &report.response {
+        sections.push(verdict(frame, "RESPONSE", response));
+    }
+    sections.push(findings(frame, report, density));
+    // The optional sections are inserted here, once it is known how much room is left.
+    let mut optional_position = sections.len();
     sections.push(match density {
         Density::Roomy => recommendation(frame, report),
-        _ => labelled(frame, "RECOMMENDED", StyleRole::Contained, &report.steps()),
+        _ => labelled(frame, "RECOMMENDED", GOOD_STYLE, &report.recommendation_sentence()),
     });
-    let style = if report.open.broken.is_empty() { StyleRole::Active } else { StyleRole::Failure };
-    let open = labelled(frame, "STILL OPEN", style, &open.join(" "));
 
-    // Blank rows between the sections are worth more than further rows of the table.
-    let used = sections.concat().len() + open.len() + sections.len() + 1;
-    sections.extend([actions(frame, report, room.saturating_sub(used)), open]);
-    let spaced =
-        |sections: &[Vec<Row<'_>>]| sections.iter().map(|rows| rows.len() + 1).sum::<usize>();
-    let chain = frame.chain([&report.faults, &report.errors, &report.failures]);
-    if spaced(&sections) + chain.len() <= room {
-        sections.insert(sections.len() - 3, chain);
+    // Give the table the rows that remain if a blank row follows every section but the last.
+    let open_items = open_items(frame, report, density);
+    let table_height = height.saturating_sub(spaced_height(&sections) + open_items.len() + 1);
+    sections.push(rerun_table(frame, report, table_height));
+    sections.push(open_items);
+
+    for optional in [causal_chain(frame, report), evidence(frame, report)] {
+        if spaced_height(&sections) + optional.len() <= height {
+            sections.insert(optional_position, optional);
+            optional_position += 1;
+        }
     }
-    let evidence = evidence(frame, report);
-    if spaced(&sections) + evidence.len() <= room {
-        sections.insert(sections.len() - 3, evidence);
-    }
+
     if density == Density::Roomy {
         return sections.join(&frame.row());
     }
-    let spare = room.saturating_sub(sections.concat().len());
-    sections.iter_mut().rev().skip(1).take(spare).for_each(|rows| rows.push(frame.row()));
+    // There may be too few rows to separate all sections. Add a blank row after as many as
+    // possible, from the last but one upwards.
+    let spare_rows = height.saturating_sub(sections.iter().map(Vec::len).sum());
+    for section in sections.iter_mut().rev().skip(1).take(spare_rows) {
+        section.push(frame.row());
+    }
     sections.concat()
 }
 
-fn labelled<'a>(frame: &Frame<'a, '_>, label: &str, style: StyleRole, text: &str) -> Vec<Row<'a>> {
-    frame.hanging(&frame.row().say(style, padded(label, LABEL)), StyleRole::Text, text)
+/// Returns the height of the sections with a blank row after each.
+fn spaced_height(sections: &[Vec<Row<'_>>]) -> usize {
+    sections.iter().map(|rows| rows.len() + 1).sum()
+}
+
+fn verdict<'a>(frame: &Frame<'a, '_>, name: &str, verdict: &Verdict) -> Vec<Row<'a>> {
+    let (style, sign) = match verdict.grade {
+        Grade::Good => (GOOD_STYLE, '✓'),
+        Grade::Mixed => (WARNING_STYLE, '~'),
+        Grade::Bad => (StyleRole::Failure, '✗'),
+    };
+    let heading = frame
+        .row()
+        .say(StyleRole::Title, padded(name, 10))
+        .say(style, format!("{sign} {} ", verdict.word));
+    let rule = "━".repeat(frame.width().saturating_sub(heading.width()));
+
+    let mut rows = vec![heading.say(style, rule)];
+    rows.extend(paragraphs(frame, StyleRole::Text, &verdict.reasons));
+    rows
+}
+
+/// Names the faults, and any healthy instance that looked faulty.
+fn findings<'a>(frame: &Frame<'a, '_>, report: &Report, density: Density) -> Vec<Row<'a>> {
+    let is_brief = density == Density::Tightest;
+    let mut text = if is_brief { report.fault_names.clone() } else { report.findings.join(" ") };
+    if let Some(bystander) = &report.bystander {
+        text.push(' ');
+        text.push_str(if is_brief { &bystander.short } else { &bystander.long });
+    }
+    labelled(frame, "WHAT IT WAS", StyleRole::Title, &text)
+}
+
+fn open_items<'a>(frame: &Frame<'a, '_>, report: &Report, density: Density) -> Vec<Row<'a>> {
+    let is_broken = !report.open.broken.is_empty();
+    let text = if is_broken && density == Density::Tightest {
+        report.open.broken.join(" ")
+    } else {
+        report.follow_up().join(" ")
+    };
+    let style = if is_broken { StyleRole::Failure } else { WARNING_STYLE };
+    labelled(frame, "STILL OPEN", style, &text)
+}
+
+fn causal_chain<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
+    frame.chain([&report.faults, &report.errors, &report.failures])
 }
 
 /// Returns the recommended steps, each with its purpose and its reason.
 fn recommendation<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
+    let purpose_width = widest(report.recommendation.iter().map(|advice| advice.purpose)) + 2;
     let mut rows =
         vec![frame.heading("RECOMMENDED", &["in this order, at any pace"], frame.width())];
-    let left = report.recommendation.iter().map(|it| it.purpose.width()).max().unwrap_or(0) + 2;
     for (number, Advice { purpose, action, reason }) in (1..).zip(&report.recommendation) {
-        let label =
-            frame.row().say(StyleRole::Contained, format!("{number} {}", padded(purpose, left)));
+        let purpose = format!("{number} {}", padded(purpose, purpose_width));
+        let label = frame.row().say(GOOD_STYLE, purpose);
         let action = english::sentence(action);
-        if label.width() + action.width() + 1 + reason.width() <= frame.width() {
+        let fits_one_row = label.width() + action.width() + 1 + reason.width() <= frame.width();
+        if fits_one_row {
             rows.push(
                 label.say(StyleRole::Title, action).say(StyleRole::Muted, format!(" {reason}")),
             );
@@ -157,111 +236,139 @@ fn recommendation<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
     rows
 }
 
-fn verdict<'a>(frame: &Frame<'a, '_>, name: &str, verdict: &Verdict) -> Vec<Row<'a>> {
-    let (style, sign) = match verdict.grade {
-        Grade::Good => (StyleRole::Contained, '✓'),
-        Grade::Mixed => (StyleRole::Active, '~'),
-        Grade::Bad => (StyleRole::Failure, '✗'),
-    };
-    let row = frame
-        .row()
-        .say(StyleRole::Title, padded(name, 10))
-        .say(style, format!("{sign} {} ", verdict.word));
-    let rule = "━".repeat(frame.width().saturating_sub(row.width()));
-    let reasons = verdict.reasons.iter().flat_map(|text| frame.paragraph(StyleRole::Text, text));
-    [row.say(style, rule)].into_iter().chain(reasons).collect()
-}
-
+/// Returns a table of observations and conclusions, with a blank row between two faults.
 fn evidence<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
-    let all = report.evidence.iter().flatten();
-    let right =
-        all.clone().map(|it| it.conclusion.width()).max().unwrap_or(0).min(frame.width() / 2);
-    let longest = all.map(|it| it.observation.width()).max().unwrap_or(0);
-    let left = longest.min(frame.width() - right - 2);
-    let note = ["the dashboard and every probe, 4 s after the page", "4 s after the page"];
-    let mut rows = vec![frame.heading("WHAT THE EVIDENCE SHOWED", &note, frame.width())];
-    for (index, lines) in report.evidence.iter().enumerate() {
-        rows.extend((index > 0).then(|| frame.row()));
-        for line in lines {
-            let [plain, marked] = if line.is_decisive {
-                [StyleRole::Title, StyleRole::Contained]
-            } else {
-                [StyleRole::Text, StyleRole::Muted]
-            };
-            let mut texts = wrapped(&line.observation, left).into_iter();
-            let mut conclusions = wrapped(&line.conclusion, right).into_iter();
-            for _ in 0..texts.len().max(conclusions.len()) {
-                let row =
-                    frame.row().say(plain, padded(&texts.next().unwrap_or_default(), left + 2));
-                rows.push(row.say(marked, conclusions.next().unwrap_or_default()));
-            }
+    let lines = report.evidence.iter().flatten();
+    let conclusion_width =
+        widest(lines.clone().map(|line| line.conclusion.as_str())).min(frame.width() / 2);
+    let observation_width = widest(lines.map(|line| line.observation.as_str()))
+        .min(frame.width() - conclusion_width - 2);
+
+    let notes = ["the dashboard and every probe, 4 s after the page", "4 s after the page"];
+    let mut rows = vec![frame.heading("WHAT THE EVIDENCE SHOWED", &notes, frame.width())];
+    for (index, lines_of_fault) in report.evidence.iter().enumerate() {
+        if index > 0 {
+            rows.push(frame.row());
+        }
+        for line in lines_of_fault {
+            rows.extend(evidence_rows(frame, line, observation_width, conclusion_width));
         }
     }
-    rows.extend(report.decoys.iter().flat_map(|text| frame.paragraph(StyleRole::Muted, text)));
+    if let Some(decoys) = &report.decoys {
+        rows.extend(frame.paragraph(StyleRole::Muted, decoys));
+    }
+    rows
+}
+
+fn evidence_rows<'a>(
+    frame: &Frame<'a, '_>,
+    line: &Evidence,
+    observation_width: usize,
+    conclusion_width: usize,
+) -> Vec<Row<'a>> {
+    let observation_style = if line.is_decisive { StyleRole::Title } else { StyleRole::Text };
+    let conclusion_style = if line.is_decisive { GOOD_STYLE } else { StyleRole::Muted };
+    let mut observation = wrapped(&line.observation, observation_width).into_iter();
+    let mut conclusion = wrapped(&line.conclusion, conclusion_width).into_iter();
+
+    let mut rows = Vec::new();
+    for _ in 0..observation.len().max(conclusion.len()) {
+        let left = padded(&observation.next().unwrap_or_default(), observation_width + 2);
+        let right = conclusion.next().unwrap_or_default();
+        rows.push(frame.row().say(observation_style, left).say(conclusion_style, right));
+    }
     rows
 }
 
 fn lookalikes<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
-    let mut rows = Vec::new();
-    for text in &report.lookalikes {
-        rows.extend(frame.paragraph(StyleRole::Text, text));
-    }
+    let mut rows = paragraphs(frame, StyleRole::Text, &report.lookalikes);
     if !rows.is_empty() {
         rows.insert(0, frame.heading("WHAT COULD NOT BE TOLD APART", &[], frame.width()));
     }
     rows
 }
 
-/// Returns the table of actions in at most `room` rows. Waiting, the best and the learner's always stay.
-fn actions<'a>(frame: &Frame<'a, '_>, report: &Report, room: usize) -> Vec<Row<'a>> {
-    let notes = report.measure.each_ref().map(String::as_str);
+/// Returns the table of responses, with a bar for the bad requests of each. The bar is solid for
+/// those during the incident, and shaded for those in the later test of redundancy:
+///
+/// ```text
+/// label        ending        tag    result           bar
+/// restart n2   healthy       best   120 + 30 later   ████░
+/// wait         still broken         480 + 90 later   ████████████████░░░
+/// ```
+fn rerun_table<'a>(frame: &Frame<'a, '_>, report: &Report, height: usize) -> Vec<Row<'a>> {
+    let lines = fitting_lines(report, frame.width(), height);
+    let results: Vec<String> = lines.iter().map(|line| line.result()).collect();
+    let label_width = widest(lines.iter().map(|line| line.label.as_str())) + 1;
+    let ending_width = widest(lines.iter().map(|line| line.ending.as_str())) + 2;
+    let tag_width = widest(lines.iter().map(|line| line.tag)) + 1;
+    let result_width = widest(results.iter().map(String::as_str));
+    let text_width = label_width + ending_width + tag_width + result_width + 2;
+    let bar_width = frame.width().saturating_sub(text_width).min(BAR_WIDTH_MAX);
+
+    // Scale the bars to the worst response, but at least to the error budget, so that a few bad
+    // requests do not fill the width.
+    let full_bar =
+        lines.iter().map(|line| line.during + line.later).fold(text::ERROR_BUDGET, u32::max);
+    let cells = |requests: u32| (requests as usize * bar_width).div_ceil(full_bar as usize);
+
+    let notes = [report.measure.long.as_str(), report.measure.short.as_str()];
     let mut rows = vec![frame.heading("RERUNS", &notes, frame.width())];
-    let mut lines: Vec<_> = report.actions.iter().collect();
-    // A long list of actions would leave no room for the figures of the rows that matter.
-    lines.retain(|it| !it.tag.is_empty() || it.label.width() + 42 <= frame.width());
-    while let Some(last) = lines
-        .iter()
-        .rposition(|it| it.index > 0 && it.tag.is_empty())
-        .filter(|_| lines.len() >= room)
-    {
-        lines.remove(last);
-    }
-    let results: Vec<String> = lines.iter().map(|it| it.result()).collect();
-    let widest = |texts: &mut dyn Iterator<Item = &str>| {
-        texts.map(UnicodeWidthStr::width).max().unwrap_or(0)
-    };
-    let left = widest(&mut lines.iter().map(|it| it.label.as_str())) + 1;
-    let middle = widest(&mut results.iter().map(String::as_str));
-    let right = widest(&mut lines.iter().map(|it| it.ending.as_str())) + 2;
-    let tags = widest(&mut lines.iter().map(|it| it.tag));
-    let bars = frame.width().saturating_sub(left + middle + right + tags + 3).min(BAR_MAX);
-    // A few bad requests must not fill the width.
-    let most =
-        lines.iter().map(|it| it.during + it.later).fold(text::ERROR_BUDGET, u32::max) as usize;
     for (line, result) in lines.iter().zip(results) {
-        let name = if line.is_own { StyleRole::Title } else { StyleRole::Text };
-        let style = if line.is_complete { StyleRole::Contained } else { StyleRole::Failure };
-        let [now, all] =
-            [line.during, line.during + line.later].map(|it| (it as usize * bars).div_ceil(most));
-        let bar = "█".repeat(now) + &"░".repeat(all - now);
+        let label_style = if line.is_learners { StyleRole::Title } else { StyleRole::Text };
+        let style = if line.is_complete { GOOD_STYLE } else { StyleRole::Failure };
+        let during_cells = cells(line.during);
+        let later_cells = cells(line.during + line.later) - during_cells;
         let row = frame
             .row()
-            .say(name, padded(&line.label, left))
-            .say(style, padded(&line.ending, right));
-        let row = row.say(StyleRole::Accent, padded(line.tag, tags + 1));
-        rows.push(row.say(StyleRole::Text, format!("{result:>middle$} ")).say(style, bar));
+            .say(label_style, padded(&line.label, label_width))
+            .say(style, padded(&line.ending, ending_width))
+            .say(StyleRole::Accent, padded(line.tag, tag_width))
+            .say(StyleRole::Text, format!("{result:>result_width$} "))
+            .say(style, "█".repeat(during_cells) + &"░".repeat(later_cells));
+        rows.push(row);
     }
     rows
 }
 
-fn record<'a>(frame: &Frame<'a, '_>, history: &History) -> Vec<Row<'a>> {
+/// Chooses the responses that fit in `height` rows with a heading, by dropping lines from the
+/// bottom. The line for waiting is not dropped for height. The best response and the learner's,
+/// which are the lines with a tag, always stay.
+fn fitting_lines(report: &Report, width: usize, height: usize) -> Vec<&RerunLine> {
+    let mut lines: Vec<&RerunLine> = report.reruns.iter().collect();
+    // A long list of actions would leave no space for the figures of the rows that matter.
+    lines.retain(|line| !line.tag.is_empty() || line.label.width() + FIGURES_WIDTH <= width);
+    while lines.len() >= height
+        && let Some(last) =
+            lines.iter().rposition(|line| line.index != WAITING && line.tag.is_empty())
+    {
+        lines.remove(last);
+    }
+    lines
+}
+
+fn results_by_class<'a>(frame: &Frame<'a, '_>, history: &History) -> Vec<Row<'a>> {
+    let mut results = Vec::new();
+    for class in Class::ALL {
+        if let Some(score) = text::score(history, class) {
+            results.push((score, class.title().to_owned()));
+        }
+    }
     let note = "right answers by class. The classes that you miss come up more often";
     let mut rows =
         vec![frame.heading("YOUR RESULTS", &[note, "right answers by class"], frame.width())];
-    let results: Vec<_> = Class::ALL
-        .iter()
-        .filter_map(|it| Some((text::score(history, *it)?, it.title().to_owned())))
-        .collect();
     rows.extend(key_row::wrap(frame.row(), &results, frame.width()));
     rows
+}
+
+fn labelled<'a>(frame: &Frame<'a, '_>, label: &str, style: StyleRole, text: &str) -> Vec<Row<'a>> {
+    frame.hanging(&frame.row().say(style, padded(label, LABEL_WIDTH)), StyleRole::Text, text)
+}
+
+fn paragraphs<'a>(frame: &Frame<'a, '_>, style: StyleRole, texts: &[String]) -> Vec<Row<'a>> {
+    texts.iter().flat_map(|text| frame.paragraph(style, text)).collect()
+}
+
+fn widest<'t>(texts: impl Iterator<Item = &'t str>) -> usize {
+    texts.map(UnicodeWidthStr::width).max().unwrap_or(0)
 }

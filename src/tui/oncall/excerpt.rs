@@ -5,60 +5,81 @@ use ratatui::layout::Rect;
 
 use super::{charts, dashboard, node_table, text};
 use crate::lessons::course::format::{Member, Panel};
-use crate::oncall::Node;
 use crate::oncall::case::dealer::Dealer;
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::investigation::{Dashboard, Investigation};
 use crate::oncall::observe::probe::Probe;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::frame::Frame;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The rows of the logs and of the probes, with their headings.
 const LIST_ROWS: usize = 5;
 /// From this height, the charts are twice as high.
-const TALL: u16 = 15;
+const TALL_FROM: u16 = 15;
 
-/// Deals the case of a cast's `Dashboard`, and probes it.
+/// If `member`, an item of a lesson's picture, is a dashboard, simulates its case and probes the
+/// node that it names.
 pub(crate) fn deal(member: &Member) -> Option<Dashboard> {
     let Member::Dashboard { case, probed, .. } = member else { return None };
     let mut investigation = Investigation::new(Dealer::deal(CaseNumber::new(*case)?));
     let system = investigation.dashboard.telemetry.system;
-    if let Some(node) = system.nodes().find(|it| Some(system.name(*it)) == probed.as_deref()) {
+    if let Some(name) = probed.as_deref()
+        && let Some(node) = system.nodes().find(|node| system.name(*node) == name)
+    {
         investigation.probe(Probe::Ping(node)).ok()?;
         investigation.probe(Probe::Requests(node)).ok()?;
     }
     Some(investigation.dashboard)
 }
 
-/// Returns the number of rows that the panels need.
+/// Draws the panels one below the other, and returns the number of rows that they need.
 pub(crate) fn draw(
     context: &Context<'_>,
-    seen: &Dashboard,
+    dashboard: &Dashboard,
     panels: &[Panel],
     area: Rect,
     buf: &mut Buffer,
 ) -> u16 {
     let mut frame = Frame::new("", context, area, buf);
+    // An excerpt has no margins.
     frame.area = area;
-    let chart_rows = match panels {
-        [Panel::Clients] | [Panel::Page, Panel::Clients] if area.height >= TALL => 6,
+
+    // No key opens the full logs in a lesson.
+    let logs_key = "";
+    let mut rows = Vec::new();
+    for panel in panels {
+        rows.extend(match panel {
+            // The "page" is the alert that called the learner.
+            Panel::Page => {
+                frame.paragraph(StyleRole::Text, &format!("PAGED {}", text::paged(dashboard)))
+            }
+            Panel::Clients => client_charts(&frame, dashboard, panels),
+            Panel::Nodes => node_table::rows(&frame, &dashboard.telemetry, None),
+            Panel::Logs => dashboard::logs(&frame, dashboard, LIST_ROWS, logs_key),
+            Panel::Probes => dashboard::steps(&frame, dashboard, LIST_ROWS, logs_key),
+        });
+    }
+    frame.draw_rows(0, &rows);
+    rows.len() as u16
+}
+
+fn client_charts<'a>(
+    frame: &Frame<'a, '_>,
+    dashboard: &Dashboard,
+    panels: &[Panel],
+) -> Vec<Row<'a>> {
+    // The charts get more rows if they are alone, or share the picture only with the alert.
+    let height = match panels {
+        [Panel::Clients] | [Panel::Page, Panel::Clients] if frame.area.height >= TALL_FROM => 6,
         [Panel::Clients] | [Panel::Page, Panel::Clients] => 3,
         _ => 2,
     };
-    let rows = |panel: &Panel| match panel {
-        Panel::Page => frame.paragraph(StyleRole::Text, &format!("PAGED {}", text::paged(seen))),
-        Panel::Clients => {
-            let mut rows = charts::clients(&frame, seen, chart_rows);
-            // Its last row is the heading of the nodes.
-            rows.truncate(rows.len() - usize::from(!panels.contains(&Panel::Nodes)));
-            rows
-        }
-        Panel::Nodes => node_table::rows(&frame, &seen.telemetry, Node(usize::MAX)),
-        Panel::Logs => dashboard::logs(&frame, seen, LIST_ROWS, ""),
-        Panel::Probes => dashboard::steps(&frame, seen, LIST_ROWS, ""),
-    };
-    let rows: Vec<_> = panels.iter().flat_map(rows).collect();
-    frame.draw_rows(0, &rows);
-    rows.len() as u16
+    let mut rows = charts::clients(frame, dashboard, height);
+    // The last row is the heading for the table of nodes. Drop it if no table follows.
+    if !panels.contains(&Panel::Nodes) {
+        rows.pop();
+    }
+    rows
 }

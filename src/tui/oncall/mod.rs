@@ -35,6 +35,7 @@ use crate::oncall::investigation::Investigation;
 
 #[derive(Debug)]
 enum Phase {
+    /// The case is being generated, and checked to be solvable.
     Dealing(Box<Dealer>),
     Investigating(Box<Investigation>),
     /// The diagnosis is marked, and the reruns are in progress.
@@ -42,6 +43,7 @@ enum Phase {
     Debriefing(Box<Debrief>, Box<text::Report>),
 }
 
+/// Why the case is played. Only practice has repairs and a debrief.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Purpose {
     Practice,
@@ -58,7 +60,7 @@ pub(crate) struct OnCall {
     history: History,
     /// The node under the cursor.
     selected: Node,
-    /// The page that covers the dashboard, if any.
+    /// The full-screen view that covers the dashboard or the debrief, if any.
     page: Option<Page>,
     /// The first visible row of that page, or of the debrief.
     scroll: usize,
@@ -68,8 +70,8 @@ pub(crate) struct OnCall {
 
 /// Reads the saved results. Also returns a message for the user if they are damaged.
 pub(crate) fn saved_history(options: &Options) -> (History, Option<String>) {
-    let (saved, damage) = options.progress(PROGRESS_NAME);
-    (History::read(&saved), damage)
+    let (progress, read_error) = options.progress(PROGRESS_NAME);
+    (History::read(&progress), read_error)
 }
 
 impl OnCall {
@@ -103,25 +105,30 @@ impl OnCall {
         }
     }
 
+    /// Returns the guide's next step, if this is the guided case.
     fn advice(&self) -> Option<Advice> {
-        let Phase::Investigating(it) = &self.phase else { return None };
-        (self.purpose == Purpose::Guided).then(|| it.advice(self.selected))
+        let Phase::Investigating(investigation) = &self.phase else { return None };
+        (self.purpose == Purpose::Guided).then(|| investigation.advice(self.selected))
     }
 
     /// Begins the case `number`, or else a new one at `level` or at the learner's own. The results
-    /// of an `earlier` case guide that choice even if saving them has failed. Also returns a message
-    /// for the user if the saved results are damaged.
+    /// of an `earlier` case guide that choice even if saving them has failed. Also returns a
+    /// message for the user if the saved results are damaged.
     pub fn deal(
         number: Option<CaseNumber>,
         level: Option<Level>,
         earlier: Option<&OnCall>,
         options: &Options,
     ) -> (OnCall, Option<String>) {
-        let (mut history, damage) = saved_history(options);
-        earlier.inspect(|case| history.merge(case.history.clone()));
-        let (level, today) = (level.unwrap_or(history.level()), (options.today)().into());
-        let number = number.unwrap_or_else(|| history.next_case(level, today));
-        (OnCall::new(number, history), damage)
+        let (mut history, read_error) = saved_history(options);
+        if let Some(earlier) = earlier {
+            history.merge(earlier.history.clone());
+        }
+        let level = level.unwrap_or(history.level());
+        // The date varies the choice of the case.
+        let today = (options.today)();
+        let number = number.unwrap_or_else(|| history.next_case(level, today.into()));
+        (OnCall::new(number, history), read_error)
     }
 }
 
@@ -139,8 +146,9 @@ impl Screen for OnCall {
     }
 
     fn unsaved_work(&self) -> Option<&'static str> {
-        let Phase::Investigating(it) = &self.phase else { return None };
-        it.dashboard.is_begun().then_some("The on-call case isn't finished, and will be lost.")
+        let Phase::Investigating(investigation) = &self.phase else { return None };
+        let warning = "The on-call case isn't finished, and will be lost.";
+        investigation.dashboard.is_begun().then_some(warning)
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
@@ -148,7 +156,9 @@ impl Screen for OnCall {
     }
 
     fn click(&mut self, row: Option<usize>, _: &Context<'_>) -> Vec<Request> {
-        self.selected = row.map_or(self.selected, Node);
+        if let Some(row) = row {
+            self.selected = Node(row);
+        }
         Vec::new()
     }
 
@@ -164,7 +174,8 @@ impl Screen for OnCall {
         matches!(self.phase, Phase::Dealing(_) | Phase::Rerunning(_))
     }
 
-    /// Deals the case, or reruns it with each action.
+    /// Advances the dealing of the case or its reruns, until they are done or `out_of_time` says to
+    /// stop. Moves to the next phase when they are done.
     fn work(&mut self, _: &Context<'_>, out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
         loop {
             match &mut self.phase {
@@ -188,18 +199,21 @@ impl Screen for OnCall {
         }
     }
 
-    fn aloud(&self) -> String {
+    fn screen_reader_text(&self) -> String {
         match &self.phase {
             Phase::Dealing(_) | Phase::Rerunning(_) => "Please wait.".to_owned(),
-            Phase::Investigating(it) => {
-                let advice = self.advice().map(|it| guide::sentence(it, self.selected) + " ");
-                advice.unwrap_or_default() + &dashboard::aloud(&it.dashboard, self.selected)
+            Phase::Investigating(investigation) => {
+                let summary = dashboard::aloud(&investigation.dashboard, self.selected);
+                match self.advice() {
+                    Some(advice) => format!("{} {summary}", guide::sentence(advice, self.selected)),
+                    None => summary,
+                }
             }
             Phase::Debriefing(_, report) => {
                 format!(
                     "{} Recommended: {} Still open: {}",
                     report.summary(),
-                    report.steps(),
+                    report.recommendation_sentence(),
                     report.follow_up().join(" ")
                 )
             }
@@ -214,25 +228,29 @@ impl Screen for OnCall {
         drawn: &mut Drawn,
     ) -> usize {
         let mut frame = Frame::new("On call", context, area, buf);
-        let mut hidden = 0;
+        let mut scroll_max = 0;
         match (&self.phase, self.page) {
             (Phase::Dealing(dealer), _) => {
-                frame
-                    .draw_dealing((self.number, self.purpose != Purpose::Practice), dealer.steps());
+                let is_exam = self.purpose != Purpose::Practice;
+                frame.draw_dealing(&text::titles(self.number, is_exam), dealer.steps());
+            }
+            (Phase::Investigating(investigation), None) => {
+                let dashboard = &investigation.dashboard;
+                dashboard::draw(&mut frame, dashboard, self.selected, self.advice(), drawn);
+            }
+            (Phase::Investigating(investigation), Some(page)) => {
+                let dashboard = &investigation.dashboard;
+                scroll_max = frame.draw_page(page, dashboard, self.selected, self.scroll);
             }
             (Phase::Rerunning(debrief), _) => frame.draw_rerunning(self.number, debrief.progress()),
-            (Phase::Investigating(it), None) => {
-                dashboard::draw(&mut frame, &it.dashboard, self.selected, self.advice(), drawn);
+            (Phase::Debriefing(_, report), None) => {
+                scroll_max = debrief::draw_marks(&mut frame, report, &self.history, self.scroll);
             }
-            (Phase::Investigating(it), Some(page)) => {
-                hidden = frame.draw_page(page, &it.dashboard, self.selected, self.scroll);
-            }
-            (Phase::Debriefing(_, report), page) => {
-                hidden =
-                    debrief::draw(&mut frame, (report, &self.history), page.is_some(), self.scroll);
+            (Phase::Debriefing(_, report), Some(_)) => {
+                scroll_max = debrief::draw_details(&mut frame, report, &self.history, self.scroll);
             }
         }
         context.add_buttons(frame.buttons, drawn);
-        hidden
+        scroll_max
     }
 }

@@ -264,11 +264,11 @@ fn has_unexplained_standout(debrief: &Debrief, report: &Report) -> bool {
     let stands_out = |node: &Node| {
         [&debrief.case.arrival.telemetry(), &debrief.telemetry].iter().any(|seen| {
             let calls = [*node, system.peers(*node)[0]].map(|it| seen.node(it).calls);
-            let [own, peer] = calls.map(|it| it.missed() * 100 / it.of.max(1));
+            let [own, peer] = calls.map(|it| it.missed() * 100 / it.total.max(1));
             own >= peer + 20
         })
     };
-    let text = report.bystander.as_ref().map_or("", |it| &it[0]);
+    let text = report.bystander.as_ref().map_or("", |it| &it.long);
     let is_cleared = |name| {
         text.contains(&format!("{name} was healthy")) || text.contains(&format!("Healthy {name}"))
     };
@@ -291,7 +291,7 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
         errors.contains(&format!("Undetected errors: {name}"))
             && debrief.telemetry.node(node).checks.missed() >= 3
     };
-    let labels: BTreeSet<&String> = report.actions.iter().map(|it| &it.label).collect();
+    let labels: BTreeSet<&String> = report.reruns.iter().map(|it| &it.label).collect();
     let rules_out_right = |it: &Answer| {
         it.exclusions.iter().flat_map(|it| &it.classes).any(|class| it.accepted().contains(class))
     };
@@ -312,7 +312,7 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
             ["omission", "timing"].iter().any(|it| failure.contains(it)),
             "the clients' failure has a node's class",
         ),
-        (labels.len() < report.actions.len(), "an action is listed twice"),
+        (labels.len() < report.reruns.len(), "an action is listed twice"),
         (
             errors.contains("redundancy (now over")
                 && debrief
@@ -325,7 +325,7 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
         ),
         (
             report
-                .actions
+                .reruns
                 .iter()
                 .any(|it| it.index == debrief.comparison.best && it.ending != "healthy"),
             "the recommended response falls short",

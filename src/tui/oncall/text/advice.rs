@@ -1,14 +1,14 @@
-//! The recommended response, and what is left to do after an incident, in words.
+//! The text of the recommended response, and of what is left to do after an incident.
 
 use super::{action, names, truth};
 use crate::english;
-use crate::oncall::case::fault::{Fault, Home, Kind};
+use crate::oncall::case::fault::{Fault, Kind, Location};
 use crate::oncall::case::situation::Situation;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::follow_up::FollowUp;
 use crate::oncall::mitigation::{Action, Leftover};
 use crate::oncall::runbook::{Purpose, Step};
-use crate::oncall::system::VERSIONS;
+use crate::oncall::system::NEW_VERSION;
 use crate::oncall::{Node, System};
 
 /// One recommended step.
@@ -22,55 +22,71 @@ pub(crate) struct Advice {
 
 /// What is still broken, and what is still unknown, as sentences.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Open {
+pub(crate) struct OpenItems {
     pub broken: Vec<String>,
     pub unknown: Vec<String>,
 }
 
+/// Describes each step of the recommended response. If there is none, it advises waiting.
 pub(super) fn recommendation(debrief: &Debrief) -> Vec<Advice> {
-    let (situation, steps) = (&debrief.case.situation, &debrief.comparison.recommended);
+    let situation = &debrief.case.situation;
+    let steps = &debrief.comparison.recommended;
     if steps.is_empty() {
-        let (action, reason) = ("wait".to_owned(), "The service needs no repair.".to_owned());
-        return vec![Advice { purpose: "Leave it alone", action, reason }];
+        return vec![Advice {
+            purpose: "Leave it alone",
+            action: "wait".to_owned(),
+            reason: "The service needs no repair.".to_owned(),
+        }];
     }
-    let advice = |it: &Step| Advice {
-        purpose: match (it.purpose, it.action) {
-            (Purpose::StopHarm, _) => "Stop the harm",
-            (Purpose::GetHelp, _) => "Get help",
-            (Purpose::RemoveCause, _) => "Remove the cause",
-            (Purpose::Rebuild, Action::Return(_)) => "Restore",
-            (Purpose::Rebuild, _) => "Rebuild",
+    steps
+        .iter()
+        .map(|&step| Advice {
+            purpose: purpose(step),
+            action: instruction(situation, step),
+            reason: reason(situation, step),
+        })
+        .collect()
+}
+
+const fn purpose(step: Step) -> &'static str {
+    match (step.purpose, step.action) {
+        (Purpose::StopHarm, _) => "Stop the harm",
+        (Purpose::GetHelp, _) => "Get help",
+        (Purpose::RemoveCause, _) => "Remove the cause",
+        (Purpose::Rebuild, Action::Return(_)) => "Restore",
+        (Purpose::Rebuild, _) => "Rebuild",
+    }
+}
+
+/// Returns a step's action with its conditions: "replace n2 once the quorum is back".
+fn instruction(situation: &Situation, step: Step) -> String {
+    let action = action(situation.system, step.action);
+    match precondition(situation, step) {
+        Some(condition) if step.is_fallback => format!("{action} {condition}, if it stays silent"),
+        Some(condition) => format!("{action} {condition}"),
+        None if step.is_fallback => format!("{action} if it stays silent"),
+        None => action,
+    }
+}
+
+/// Says what a step must wait for, if anything. A replacement waits for the peers that the system
+/// needs meanwhile. A node comes back only after the repair of its fault.
+fn precondition(situation: &Situation, step: Step) -> Option<String> {
+    let system = situation.system;
+    let is_bad_release = situation.faults[step.fault].location == Location::Release;
+    Some(match step.action {
+        Action::Replace(node) if step.awaits_peers => match system {
+            System::Store => "once the quorum is back".to_owned(),
+            System::Services => format!("once {} is back", names(system, &system.peers(node))),
         },
-        action: step(situation, *it),
-        reason: reason(situation, *it),
-    };
-    steps.iter().map(advice).collect()
+        Action::Replace(_) | Action::Return(_) if is_bad_release => "after the rollback".to_owned(),
+        Action::Return(_) => "once the network is repaired".to_owned(),
+        _ => return None,
+    })
 }
 
-fn step(situation: &Situation, step: Step) -> String {
-    let (system, is_release) =
-        (situation.system, situation.faults[step.fault].home == Home::Release);
-    let awaited = match (step.action, system) {
-        (Action::Replace(_), System::Store) if step.awaits_peers => {
-            " once the quorum is back".to_owned()
-        }
-        (Action::Replace(node), _) if step.awaits_peers => {
-            format!(" once {} is back", names(system, &system.peers(node)))
-        }
-        (Action::Replace(_) | Action::Return(_), _) if is_release => {
-            " after the rollback".to_owned()
-        }
-        (Action::Return(_), _) => " once the network is repaired".to_owned(),
-        _ => String::new(),
-    };
-    let fallback = match (step.is_fallback, awaited.is_empty()) {
-        (true, true) => " if it stays silent",
-        (true, false) => ", if it stays silent",
-        (false, _) => "",
-    };
-    format!("{}{awaited}{fallback}", action(system, step.action))
-}
-
+/// Says why a step is recommended. A *silent* fault is one with which a node answers nothing, so a
+/// hung process cannot be told from a dead machine.
 fn reason(situation: &Situation, step: Step) -> String {
     let fault = &situation.faults[step.fault];
     let text = match step.action {
@@ -95,32 +111,23 @@ fn reason(situation: &Situation, step: Step) -> String {
     text.to_owned()
 }
 
-pub(super) fn open(debrief: &Debrief) -> Open {
-    let (situation, all, mut open) =
-        (&debrief.case.situation, debrief.follow_ups(), Open::default());
+/// Sorts what the response leaves to do into what is broken and what is unknown.
+pub(super) fn open_items(debrief: &Debrief) -> OpenItems {
+    let situation = &debrief.case.situation;
     let system = situation.system;
-    let is_out = |node: &Node| all.contains(&FollowUp::Broken(Leftover::OutOfService(*node)));
-    let out: Vec<Node> = system.nodes().filter(is_out).collect();
-    let mut clauses = Vec::new();
-    for follow_up in &all {
-        match *follow_up {
-            FollowUp::LostWrites => {
-                open.broken.push("Only a backup can restore erased data.".to_owned());
-            }
-            FollowUp::Broken(Leftover::OutOfService(node)) if node == out[0] => {
-                let verb = english::agree(out.len(), "is", "are");
-                clauses.push(format!("{} {verb} out of service", names(system, &out)));
-            }
-            FollowUp::Broken(Leftover::OutOfService(_)) => {}
-            FollowUp::Broken(Leftover::Fault(index)) => {
-                clauses.push(truth::unrepaired(system, &situation.faults[index]));
-            }
-            FollowUp::Broken(Leftover::Corrupt(node)) => {
-                clauses.push(format!("the data of {} still differs", system.name(node)));
-            }
-            FollowUp::BlindMonitor(index) => {
-                clauses.push(blindness(system, &situation.faults[index]));
-            }
+    let follow_ups = debrief.follow_ups();
+    let mut open = OpenItems::default();
+
+    if follow_ups.contains(&FollowUp::LostWrites) {
+        open.broken.push("Only a backup can restore erased data.".to_owned());
+    }
+    let clauses = unrepaired_clauses(situation, &follow_ups);
+    if !clauses.is_empty() {
+        open.broken.push(english::sentence(&clauses.join(", and ")));
+    }
+
+    for follow_up in follow_ups {
+        match follow_up {
             FollowUp::WrongReads(reads) => open.broken.push(format!(
                 "Clients have read {}, and may have acted on {}.",
                 english::count(reads, "wrong value"),
@@ -133,34 +140,65 @@ pub(super) fn open(debrief: &Debrief) -> Open {
             FollowUp::Cause(index) => open.unknown.push(cause(system, &situation.faults[index])),
             FollowUp::InnocentDeploy => open
                 .unknown
-                .push(format!("Version {} was innocent, and must be deployed again.", VERSIONS[1])),
+                .push(format!("Version {NEW_VERSION} was innocent, and must be deployed again.")),
+            // These are covered above.
+            FollowUp::LostWrites | FollowUp::Broken(_) | FollowUp::BlindMonitor(_) => {}
         }
-    }
-    if !clauses.is_empty() {
-        let place = usize::from(all[0] == FollowUp::LostWrites);
-        open.broken.insert(place, english::sentence(&clauses.join(", and ")));
     }
     open
 }
 
+/// Describes the nodes and links that still need a repair, as clauses of one sentence.
+fn unrepaired_clauses(situation: &Situation, follow_ups: &[FollowUp]) -> Vec<String> {
+    let system = situation.system;
+    let mut clauses = Vec::new();
+
+    let removed: Vec<Node> = system
+        .nodes()
+        .filter(|node| follow_ups.contains(&FollowUp::Broken(Leftover::OutOfService(*node))))
+        .collect();
+    if !removed.is_empty() {
+        let verb = english::agree(removed.len(), "is", "are");
+        clauses.push(format!("{} {verb} out of service", names(system, &removed)));
+    }
+
+    for follow_up in follow_ups {
+        match *follow_up {
+            FollowUp::Broken(Leftover::Fault(index)) => {
+                clauses.push(truth::unrepaired(system, &situation.faults[index]));
+            }
+            FollowUp::Broken(Leftover::Corrupt(node)) => {
+                clauses.push(format!("the data of {} still differs", system.name(node)));
+            }
+            FollowUp::BlindMonitor(index) => {
+                clauses.push(blindness(system, &situation.faults[index]));
+            }
+            _ => {}
+        }
+    }
+    clauses
+}
+
+/// Says which nodes a fault in the monitor's network still hides from it, as a clause.
 fn blindness(system: System, fault: &Fault) -> String {
-    let who = names(system, &fault.nodes);
+    let nodes = names(system, &fault.nodes);
     match fault.kind {
         Kind::MonitorUnplugged => "the monitor is blind: it reaches no node".to_owned(),
-        Kind::MonitorLink => format!("the monitor is blind to {who}"),
-        _ => format!("the monitor still loses its checks of {who}"),
+        Kind::MonitorLink => format!("the monitor is blind to {nodes}"),
+        _ => format!("the monitor still loses its checks of {nodes}"),
     }
 }
 
+/// Says what remains unknown about the cause of a fault that is over.
 fn cause(system: System, fault: &Fault) -> String {
-    let who = names(system, &fault.nodes);
-    match (fault.kind, fault.home) {
-        (_, Home::Release) => {
-            format!("The bug in version {} is not found yet, so hold that release.", VERSIONS[1])
+    let nodes = names(system, &fault.nodes);
+    match (fault.kind, fault.location) {
+        (_, Location::Release) => {
+            format!("The bug in version {NEW_VERSION} is not found yet, so hold that release.")
         }
-        (Kind::Reboot | Kind::LongReboot, _) => format!("Nobody knows yet why {who} rebooted."),
+        (Kind::Reboot | Kind::LongReboot, _) => format!("Nobody knows yet why {nodes} rebooted."),
         (Kind::FullDisk, _) => {
-            format!("Nobody knows yet what filled the disk of {who}, so it may fill again.")
+            format!("Nobody knows yet what filled the disk of {nodes}, so it may fill again.")
         }
         (Kind::Surge, _) => {
             "Nobody knows yet what caused the surge, or when the next one comes.".into()
@@ -171,10 +209,10 @@ fn cause(system: System, fault: &Fault) -> String {
         (Kind::ZonePowerLoss, _) => {
             format!("Nobody knows yet why zone {} lost power.", system.zone(fault.nodes[0]))
         }
-        (_, Home::Process) => {
-            format!("The bug in the process of {who} is not found yet, so it can recur.")
+        (_, Location::Process) => {
+            format!("The bug in the process of {nodes} is not found yet, so it can recur.")
         }
-        (_, Home::Machine) => format!("Nobody knows yet why the machine of {who} failed."),
+        (_, Location::Machine) => format!("Nobody knows yet why the machine of {nodes} failed."),
         _ if fault.blinds_monitor() => "Nobody knows yet why the monitor's link failed.".into(),
         _ => "Nobody knows yet why the network failed.".into(),
     }

@@ -1,81 +1,89 @@
-//! Says why healthy instances looked faulty.
+//! Says why *bystanders* looked faulty. These are healthy instances whose metrics were much worse
+//! than those of their peer, the other instance of the same service.
 
+use super::report::Wording;
 use crate::english;
 use crate::oncall::bystander::{Bystander, Bystanders, DB_CAPACITY, Reason, Symptom};
 use crate::oncall::{Node, System};
 
-/// Returns a long form, and a short one about the first instance.
-pub(super) fn of_faults(system: System, all: &[Bystander]) -> Option<[String; 2]> {
-    let (first, others) = all.split_first()?;
-    let others = others.iter().map(|it| briefly(system, it));
-    let long: Vec<_> = [fully(system, first)].into_iter().chain(others).collect();
-    Some([long.join(" "), briefly(system, first)])
+/// Returns a long form about all bystanders, and a short one about the first.
+pub(super) fn of_faults(system: System, bystanders: &[Bystander]) -> Option<Wording> {
+    let (first, others) = bystanders.split_first()?;
+    let mut sentences = vec![in_full(system, first)];
+    sentences.extend(others.iter().map(|bystander| in_brief(system, bystander)));
+    Some(Wording { long: sentences.join(" "), short: in_brief(system, first) })
 }
 
-fn service(system: System, instance: Node) -> &'static str {
-    let name = system.name(instance);
-    name.split_once('.').map_or(name, |it| it.0)
+pub(super) fn of_packet_loss(system: System, bystanders: &Bystanders) -> Option<String> {
+    if bystanders.of_packet_loss.is_empty() {
+        return None;
+    }
+    let names = bystanders.of_packet_loss.iter().map(|node| system.name(*node));
+    Some(format!(
+        "Ordinary packet loss raised the p99 of {}: with so few calls, one timeout is enough.",
+        english::list(names, "and")
+    ))
 }
 
-fn fully(system: System, bystander: &Bystander) -> String {
-    let [node, peer] = bystander.nodes.map(|it| system.name(it));
+fn in_full(system: System, bystander: &Bystander) -> String {
+    let peer = system.name(bystander.peer);
     let (symptom, worse) = match bystander.symptom {
         Symptom::Errors => ("had errors", "had more errors"),
         Symptom::Latency => ("was slow", "was slower"),
     };
-    let why = match bystander.reason {
-        Reason::Routed(source, [own, other]) => {
-            let source = system.name(source);
+    let explanation = match bystander.reason {
+        Reason::Routed { to, percent, peer_percent } => format!(
+            "{worse} than {peer} because round robin sent {percent}% of its traffic to {}, and \
+             {peer_percent}% of {peer}'s",
+            system.name(to)
+        ),
+        Reason::Overloaded { rate, peer_rate } if is_peer_as_overloaded(rate, peer_rate) => {
             format!(
-                "{worse} than {peer} because round robin sent {own}% of its traffic to {source}, and {other}% of {peer}'s"
+                "{worse} than {peer}, but both were overloaded. When calls wait about as long as \
+                 their timeout, a slightly longer queue fails many more"
             )
         }
-        Reason::Overloaded([own, other]) if other >= DB_CAPACITY && own * 4 < other * 5 => {
-            format!(
-                "{worse} than {peer}, but both were overloaded. When calls wait about as long as their timeout, a slightly longer queue fails many more"
-            )
+        Reason::Overloaded { rate, peer_rate } => format!(
+            "{symptom} because it was overloaded: it got {rate} calls/s, and {peer} got {peer_rate}"
+        ),
+        Reason::Unreachable(caller) => format!(
+            "{symptom} because messages between it and its caller {} were lost",
+            system.name(caller)
+        ),
+        Reason::Depends(dependency) => {
+            format!("{symptom} because its requests needed {}", system.name(dependency))
         }
-        Reason::Overloaded([own, other]) => {
-            format!(
-                "{symptom} because it was overloaded: it got {own} calls/s, and {peer} got {other}"
-            )
-        }
-        Reason::Unreachable(caller) => {
-            format!(
-                "{symptom} because messages between it and its caller {} were lost",
-                system.name(caller)
-            )
-        }
-        Reason::Depends(source) => {
-            format!("{symptom} because its requests needed {}", system.name(source))
-        }
-        Reason::LacksService(of) => {
-            format!("{symptom} because {} had no instance in rotation", service(system, of))
+        Reason::LacksService(instance) => {
+            format!("{symptom} because {} had no instance in rotation", service(system, instance))
         }
     };
-    format!("{node} was healthy. It {why}.")
+    format!("{} was healthy. It {explanation}.", system.name(bystander.node))
 }
 
-fn briefly(system: System, bystander: &Bystander) -> String {
-    let what = match bystander.reason {
-        Reason::Routed(source, [own, _]) => {
-            format!("sent {own}% of its traffic to {}", system.name(source))
+/// Returns whether the peer is overloaded too, with more than four fifths of the bystander's `rate`.
+const fn is_peer_as_overloaded(rate: u32, peer_rate: u32) -> bool {
+    peer_rate >= DB_CAPACITY && peer_rate * 5 > rate * 4
+}
+
+fn in_brief(system: System, bystander: &Bystander) -> String {
+    let explanation = match bystander.reason {
+        Reason::Routed { to, percent, .. } => {
+            format!("sent {percent}% of its traffic to {}", system.name(to))
         }
-        Reason::Overloaded([own, _]) => format!("was overloaded by {own} calls/s"),
+        Reason::Overloaded { rate, .. } => format!("was overloaded by {rate} calls/s"),
         Reason::Unreachable(caller) => {
             format!("had errors because messages to or from {} were lost", system.name(caller))
         }
-        Reason::Depends(source) => format!("depended on {}", system.name(source)),
-        Reason::LacksService(of) => {
-            format!("needed {}, which had no instance in rotation", service(system, of))
+        Reason::Depends(dependency) => format!("depended on {}", system.name(dependency)),
+        Reason::LacksService(instance) => {
+            format!("needed {}, which had no instance in rotation", service(system, instance))
         }
     };
-    format!("Healthy {} {what}.", system.name(bystander.nodes[0]))
+    format!("Healthy {} {explanation}.", system.name(bystander.node))
 }
 
-pub(super) fn of_packet_loss(system: System, bystanders: &Bystanders) -> Option<String> {
-    let nodes = english::list(bystanders.of_packet_loss.iter().map(|it| system.name(*it)), "and");
-    (!nodes.is_empty()).then(|| {
-        format!("Ordinary packet loss raised the p99 of {nodes}: with so few calls, one timeout is enough.")
-    })
+/// Returns the name of an instance's service: `db` for `db.2`.
+fn service(system: System, instance: Node) -> &'static str {
+    let name = system.name(instance);
+    name.split_once('.').map_or(name, |(service, _)| service)
 }

@@ -1,11 +1,11 @@
-//! The evidence in the debrief.
+//! The text of the debrief's evidence: a clause for each observation from a probe or the dashboard.
 
 use super::{latency, names, symptoms};
 use crate::english;
 use crate::oncall::System;
 use crate::oncall::evidence::Clue;
 use crate::oncall::observe::probe::MESSAGES;
-use crate::oncall::system::{USUAL_RATE, VERSIONS};
+use crate::oncall::system::{NEW_VERSION, USUAL_RATE};
 
 #[expect(clippy::too_many_lines, reason = "it is a table with one sentence for each clue")]
 pub(super) fn clue(system: System, clue: &Clue) -> String {
@@ -33,22 +33,24 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
         Clue::HarmlessLoad { rate } => format!(
             "clients send {rate} requests/s instead of {USUAL_RATE}, and are served in time"
         ),
-        Clue::OnlyMonitor { node, checks, pings } => format!(
+        Clue::FailsOnlyChecks { node, checks, pings } => format!(
             "{} fails {} of {} health checks, but answers {} of {MESSAGES} pings from a client",
             name(node),
             checks.missed(),
-            checks.of,
+            checks.total,
             pings.answered.passed
         ),
         Clue::SharedCause { nodes, zone } => {
-            let version = || format!("only they run version {}", VERSIONS[1]);
-            let shared = zone.map_or_else(version, |zone| format!("they make up zone {zone}"));
+            let shared = match zone {
+                Some(zone) => format!("they make up zone {zone}"),
+                None => format!("only they run version {NEW_VERSION}"),
+            };
             format!("{} nodes fail in the same way, and {shared}", nodes.len())
         }
-        Clue::CutOff { node, far } => {
+        Clue::Partitioned { node, other_side } => {
             format!(
                 "no ping from {} reaches {}, although all of them are running",
-                names(system, far),
+                names(system, other_side),
                 name(node)
             )
         }
@@ -76,20 +78,24 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
             format!("{} answers pings, and has not restarted", name(node))
         }
         Clue::Reachable { node, pings } => {
-            format!("{} answers {} of {} pings from its peers", name(node), pings.passed, pings.of)
-        }
-        Clue::Prompt { node, ping, request } => {
-            let requests =
-                request.map(|took| format!(", and the requests that it serves {}", latency(took)));
             format!(
-                "pings to {} take {}{}",
+                "{} answers {} of {} pings from its peers",
                 name(node),
-                latency(*ping),
-                requests.unwrap_or_default()
+                pings.passed,
+                pings.total
             )
         }
+        Clue::Fast { node, ping, request: None } => {
+            format!("pings to {} take {}", name(node), latency(*ping))
+        }
+        Clue::Fast { node, ping, request: Some(request) } => format!(
+            "pings to {} take {}, and the requests that it serves {}",
+            name(node),
+            latency(*ping),
+            latency(*request)
+        ),
         Clue::FailsChecks { node, checks } => {
-            format!("{} fails {} of {} health checks", name(node), checks.missed(), checks.of)
+            format!("{} fails {} of {} health checks", name(node), checks.missed(), checks.total)
         }
         Clue::NormalLoad { rate } => {
             format!("the load is {rate} requests/s; {USUAL_RATE} is usual")

@@ -1,4 +1,4 @@
-//! Help, hints and refusals.
+//! The text of the on-call screen's help, hints, warnings and refusals.
 
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::diagnosis::Lead;
@@ -9,8 +9,10 @@ use crate::oncall::{Node, System};
 /// The bad requests that one incident may cost. It only gives the harm a scale.
 pub(crate) const ERROR_BUDGET: u32 = 500;
 
+/// The help for the keys that name a class.
 pub(crate) const NAMING: &str = "Names the class. If several nodes share one fault, choose any of \
     them. For overload, the node does not matter.";
+/// The help for the key that ends the case.
 pub(crate) const ENDING: &str = "Ends the case, once you have named every fault. You can still do \
     that, and act, when the time has run out.";
 pub(crate) const PLAYED_BEFORE: &str =
@@ -34,7 +36,7 @@ pub(crate) fn hint(system: System, lead: Lead) -> String {
             "{} misses health checks. Ping it: does it answer never, sometimes, late or always?",
             name(node)
         ),
-        Lead::Company => "several nodes fail alike. What do they share?".to_owned(),
+        Lead::SharedSymptom => "several nodes fail alike. What do they share?".to_owned(),
         Lead::Isolation(node) => {
             format!("the monitor reaches {}, but do its peers? Ping it from them.", name(node))
         }
@@ -48,8 +50,8 @@ pub(crate) fn hint(system: System, lead: Lead) -> String {
     }
 }
 
-pub(crate) fn refusal(system: System, why: Refusal) -> String {
-    match why {
+pub(crate) fn refusal(system: System, refusal: Refusal) -> String {
+    match refusal {
         Refusal::OutOfTime => {
             "No time is left to investigate. Name the class, and act if that would help.".into()
         }
@@ -105,31 +107,38 @@ pub(crate) fn terms(system: System) -> Vec<(&'static str, String)> {
     let mut terms = vec![
         (
             "bad",
-            "A request is bad if it takes over 250 ms, fails or returns wrong data. A checker finds wrong data by comparing all reads with all writes.",
+            "A request is bad if it takes over 250 ms, fails or returns wrong data. A checker \
+             finds wrong data by comparing all reads with all writes.",
         ),
         (
             "score",
-            "The diagnosis and the response are marked separately. A good response stops the harm with a step that can be undone, escalates wrong data and other teams' faults, removes the cause, and only then rebuilds.",
+            "The diagnosis and the response are marked separately. A good response stops the harm \
+             with a step that can be undone, escalates wrong data and other teams' faults, \
+             removes the cause, and only then rebuilds.",
         ),
         ("budget", &budget),
         (
             "health",
-            "How many of the monitor's last 16 pings the node answered within 200 ms. The network loses a few messages even when nothing is wrong.",
+            "How many of the monitor's last 16 pings the node answered within 200 ms. The network \
+             loses a few messages even when nothing is wrong.",
         ),
         (
             "errors, p99",
-            "The calls to the node that failed or timed out, and the 99th percentile of their latency, as measured by its callers.",
+            "The calls to the node that failed or timed out, and the 99th percentile of their \
+             latency, as measured by its callers.",
         ),
         ("?", "The monitor cannot reach the node, so its own metrics and logs are missing."),
-        (
-            "quorum",
-            "The store commits while 3 of its 5 replicas work. Replacing a replica erases its disk, and stops it for 8 s.",
-        ),
-        ("behind", "Log entries that another replica has committed, and this one has not."),
-        ("fsync", "The median time of a disk write."),
     ];
-    if system != System::Store {
-        terms.truncate(terms.len() - 3);
+    if system == System::Store {
+        terms.extend([
+            (
+                "quorum",
+                "The store commits while 3 of its 5 replicas work. Replacing a replica erases its \
+                 disk, and stops it for 8 s.",
+            ),
+            ("behind", "Log entries that another replica has committed, and this one has not."),
+            ("fsync", "The median time of a disk write."),
+        ]);
     }
     terms.into_iter().map(|(term, meaning)| (term, meaning.to_owned())).collect()
 }

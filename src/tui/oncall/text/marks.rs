@@ -1,4 +1,6 @@
-//! The mark for the diagnosis in words.
+//! The text of the mark for the learner's diagnosis.
+//!
+//! A diagnosis is also accepted if it names a *twin*: another fault that looks the same.
 
 use super::{clues, diagnosis, names, truth};
 use crate::english;
@@ -14,11 +16,39 @@ pub(crate) enum Grade {
     Bad,
 }
 
+/// A mark as the debrief shows it: one word such as `RIGHT`, and sentences that explain it.
 #[derive(Clone, Debug)]
 pub(crate) struct Verdict {
     pub word: &'static str,
     pub grade: Grade,
     pub reasons: Vec<String>,
+}
+
+/// Sums up the marks of all diagnoses in one word, with a reason for each. The word is ACCEPTED if
+/// all are right but some name another class than the injected one, and CLOSE if some but not full
+/// credit is due. Returns `None` if nobody played the case.
+pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
+    let best_mark = debrief.marks.iter().map(|marked| marked.mark).max()?;
+    let marks = debrief.marks.iter().zip(&debrief.case.answers);
+    let has_exact_classes =
+        marks.clone().all(|(marked, answer)| marked.given.class == answer.class);
+    let (word, grade) = if debrief.is_right() {
+        (if has_exact_classes { "RIGHT" } else { "ACCEPTED" }, Grade::Good)
+    } else if best_mark == Mark::Wrong {
+        ("WRONG", Grade::Bad)
+    } else {
+        ("CLOSE", Grade::Mixed)
+    };
+
+    let mut reasons = Vec::new();
+    for (marked, answer) in marks {
+        let reason = reason(debrief.case.situation.system, marked, answer);
+        reasons.push(match alternatives(marked) {
+            Some(alternatives) => format!("{reason} {alternatives}"),
+            None => reason,
+        });
+    }
+    Some(Verdict { word, grade, reasons })
 }
 
 /// Returns what a class means, as a clause.
@@ -37,35 +67,43 @@ const fn meaning(class: Class) -> &'static str {
     }
 }
 
+/// Explains the mark of one diagnosis. Each partly right mark has a sentence of its own. For a
+/// right or a wrong one, the sentence depends on the reason.
 fn reason(system: System, marked: &Marked, answer: &Answer) -> String {
     let Marked { given, mark, reason, .. } = marked;
-    let (said, means) = (english::capitalised(&diagnosis(system, *given)), meaning(given.class));
-    let (title, node) = (english::capitalised(given.class.title()), system.name(given.node));
+    let diagnosis = english::capitalised(&diagnosis(system, *given));
+    let definition = meaning(given.class);
+    let node = system.name(given.node);
     match (mark, reason) {
         (Mark::WrongNode, _) => format!(
-            "{title} fits, as {means}. But it was {}, not {node}.",
+            "{} fits, as {definition}. But it was {}, not {node}.",
+            english::capitalised(given.class.title()),
             names(system, &answer.nodes)
         ),
         (Mark::MissedCause, _) => {
-            format!("{said} is a symptom, and misses the cause: {}.", meaning(answer.class))
+            format!("{diagnosis} is a symptom, and misses the cause: {}.", meaning(answer.class))
         }
-        (Mark::TooBroad, _) => format!("{said} is too broad: old values need no lie, and no BFT."),
-        (_, Reason::Definition) => format!("{said} fits: {means}."),
-        (_, Reason::Twin(kind)) => {
-            format!("{said} fits what you had seen: {} looks the same.", truth::short_name(*kind))
+        (Mark::TooBroad, _) => {
+            // The learner named Byzantine for stale reads. BFT is Byzantine fault tolerance.
+            format!("{diagnosis} is too broad: old values need no lie, and no BFT.")
         }
+        (_, Reason::Definition) => format!("{diagnosis} fits: {definition}."),
+        (_, Reason::Twin(kind)) => format!(
+            "{diagnosis} fits what you had seen: {} looks the same.",
+            truth::short_name(*kind)
+        ),
         (_, Reason::Disproved(kind)) => format!(
-            "{said} fitted until you acted. With {}, {node} would have reacted differently.",
+            "{diagnosis} fitted until you acted. With {}, {node} would have reacted differently.",
             truth::short_name(*kind)
         ),
         (_, Reason::Evidence(clue)) => {
-            format!("{said} means that {means}. But {}.", clues::clue(system, clue))
+            format!("{diagnosis} means that {definition}. But {}.", clues::clue(system, clue))
         }
         (_, Reason::Healthy) => {
-            format!("{said} means that {means}. But {node} did not cause this page.")
+            format!("{diagnosis} means that {definition}. But {node} did not cause this page.")
         }
         (_, Reason::Repeated) => {
-            format!("{said} is a second answer for one fault, and misses the other.")
+            format!("{diagnosis} is a second answer for one fault, and misses the other.")
         }
     }
 }
@@ -77,24 +115,4 @@ fn alternatives(marked: &Marked) -> Option<String> {
     }
     let classes = english::list(marked.accepted.iter().map(|class| class.title()), "and");
     Some(format!("{} are accepted, as each fits the evidence.", english::capitalised(&classes)))
-}
-
-pub(super) fn of_diagnosis(debrief: &Debrief) -> Option<Verdict> {
-    let mut has_other_class = false;
-    let mut reasons = Vec::new();
-    for (marked, answer) in debrief.marks.iter().zip(&debrief.case.answers) {
-        has_other_class |= marked.given.class != answer.class;
-        let reason = reason(debrief.case.situation.system, marked, answer);
-        reasons.push(match alternatives(marked) {
-            Some(alternatives) => format!("{reason} {alternatives}"),
-            None => reason,
-        });
-    }
-    let (word, grade) = match debrief.marks.iter().map(|it| it.mark).max()? {
-        _ if debrief.is_right() && has_other_class => ("ACCEPTED", Grade::Good),
-        _ if debrief.is_right() => ("RIGHT", Grade::Good),
-        Mark::Wrong => ("WRONG", Grade::Bad),
-        _ => ("CLOSE", Grade::Mixed),
-    };
-    Some(Verdict { word, grade, reasons })
 }

@@ -3,9 +3,11 @@
 mod advice;
 mod bystanders;
 mod clues;
+mod errors;
 mod guidance;
 mod marks;
 mod report;
+mod reruns;
 mod response;
 mod symptoms;
 mod truth;
@@ -16,11 +18,14 @@ pub(super) use self::guidance::{
     shedding, terms,
 };
 pub(super) use self::marks::{Grade, Verdict};
-pub(crate) use self::report::{Report, finding};
-pub(crate) use self::symptoms::titles;
-pub(super) use self::symptoms::{logged, page, paged, source, steps, time};
+pub(crate) use self::report::{Evidence, Report, finding};
+pub(super) use self::reruns::RerunLine;
 #[cfg(feature = "terminal")]
-pub(crate) use self::{report::Evidence, symptoms::alerts};
+pub(crate) use self::symptoms::alerts;
+pub(crate) use self::symptoms::titles;
+pub(super) use self::symptoms::{
+    Step, banner, is_warning, log_message, paged, source, steps, time,
+};
 use crate::english;
 use crate::oncall::history::History;
 use crate::oncall::investigation::Diagnosis;
@@ -41,9 +46,11 @@ pub(in crate::tui) fn latency(span: Span) -> String {
 }
 
 pub(super) fn diagnosis(system: System, given: Diagnosis) -> String {
-    match given.class {
-        class if !class.has_node() => class.title().to_owned(),
-        class => format!("{} ({})", class.title(), system.name(given.node)),
+    let class = given.class.title();
+    if given.class.has_node() {
+        format!("{class} ({})", system.name(given.node))
+    } else {
+        class.to_owned()
     }
 }
 
@@ -61,7 +68,7 @@ fn action(system: System, action: Action) -> String {
 
 /// Formats the learner's results for a class as `2/3`, unless they have never met it.
 pub(super) fn score(history: &History, class: Class) -> Option<String> {
-    let results = history.results(class);
-    let (met, found) = (results.clone().count(), results.filter(|is_right| *is_right).count());
-    (met > 0).then(|| format!("{found}/{met}"))
+    let total = history.results(class).count();
+    let right = history.results(class).filter(|is_right| *is_right).count();
+    (total > 0).then(|| format!("{right}/{total}"))
 }

@@ -1,11 +1,16 @@
-//! The mark for the response in words.
+//! The text of the mark for the learner's response: praise, or a sentence for each flaw.
+//!
+//! The *response* is the learner's list of repair actions. It is compared with two others, by
+//! rerunning the incident: waiting, and the recommended steps. Its *cost* is the number of requests
+//! that were slow, failed or returned wrong data.
 
 use super::marks::{Grade, Verdict};
 use super::{action, names, truth};
 use crate::english;
-use crate::oncall::case::fault::Kind;
+use crate::oncall::case::fault::{Fault, Kind};
+use crate::oncall::case::situation::Situation;
 use crate::oncall::damage::Damage;
-use crate::oncall::debrief::Debrief;
+use crate::oncall::debrief::{Debrief, WAITING};
 use crate::oncall::mitigation::{Action, Leftover, includes};
 use crate::oncall::observe::ledger::Stall;
 use crate::oncall::response::Flaw;
@@ -13,9 +18,23 @@ use crate::oncall::runbook::Purpose;
 use crate::oncall::scoring::Outcome;
 use crate::oncall::{Node, System};
 
+/// Marks the response with one word, which its worst flaw decides, and explains the mark. Returns
+/// `None` if nobody played the case.
 pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
-    let (own, flaws) = debrief.comparison.own.zip(debrief.comparison.own_flaws())?;
-    let (word, grade) = match flaws.first() {
+    let comparison = &debrief.comparison;
+    let index = comparison.learner?;
+    let review = Review {
+        debrief,
+        situation: &debrief.case.situation,
+        index,
+        flaws: &comparison.flaws[index],
+        learner: &comparison.outcomes[index],
+        waiting: &comparison.outcomes[WAITING],
+        best: &comparison.outcomes[comparison.best],
+    };
+
+    let worst_flaw = review.flaws.first();
+    let (word, grade) = match worst_flaw {
         Some(Flaw::Destructive | Flaw::Harmful) => ("HARMFUL", Grade::Bad),
         Some(Flaw::Unfinished) => ("UNFINISHED", Grade::Bad),
         Some(Flaw::Premature(_)) => ("OUT OF ORDER", Grade::Mixed),
@@ -25,87 +44,220 @@ pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
         Some(Flaw::Unlucky) => ("UNLUCKY", Grade::Mixed),
         None => ("GOOD", Grade::Good),
     };
-    let sentences =
-        if flaws.is_empty() { praise(debrief, own) } else { criticism(debrief, own, flaws) };
+    let sentences = match worst_flaw {
+        None => review.praise(),
+        // Beside real damage, lesser flaws would only distract.
+        Some(Flaw::Destructive) => review.damage_report(),
+        Some(_) => review.flaws.iter().filter_map(|flaw| review.criticism(*flaw)).collect(),
+    };
     Some(Verdict { word, grade, reasons: vec![sentences.join(" ")] })
 }
 
-fn against(own: &Outcome, other: &Outcome, what: &str) -> String {
-    let bad = english::count(own.during, "bad request");
-    format!("Clients had {bad}, against {} {what}.", english::thousands(other.during))
+/// The learner's response, and the outcomes that it is compared with.
+struct Review<'a> {
+    debrief: &'a Debrief,
+    situation: &'a Situation,
+    /// The index of the learner's response in the debrief's comparison.
+    index: usize,
+    /// From the worst.
+    flaws: &'a [Flaw],
+    learner: &'a Outcome,
+    waiting: &'a Outcome,
+    best: &'a Outcome,
 }
 
-fn praise(debrief: &Debrief, index: usize) -> Vec<String> {
-    let (situation, all) = (&debrief.case.situation, &debrief.comparison);
-    let [own, wait, best] = [index, 0, all.best].map(|it| &all.outcomes[it]);
-    let mut sentences = vec![if situation.faults.iter().all(|it| !it.needs_repair()) {
-        match (own.plan.is_empty(), best.plan.is_empty()) {
-            (true, _) => "The service needed no repair, so it was right to leave it alone.",
-            (false, true) => "The service needed no repair, and asking for help did no harm.",
-            (false, false) => "You left the service alone, and had the monitoring repaired.",
+impl Review<'_> {
+    /// Says what a flawless response achieved, and adds a tip if the recommended one cost less.
+    fn praise(&self) -> Vec<String> {
+        let mut sentences = vec![self.achievement()];
+
+        // List the recommended steps that stop the harm before the repair, and that the learner
+        // skipped.
+        let mut skipped = Vec::new();
+        for step in &self.debrief.comparison.recommended {
+            if step.purpose == Purpose::StopHarm && !includes(&self.learner.plan, step.action) {
+                skipped.push(action(self.situation.system, step.action));
+            }
         }
-        .to_owned()
-    } else if wait.harms_more(own) {
-        format!("You restored service. {}", against(own, wait, "if nobody had acted"))
-    } else {
-        "Clients hardly noticed the repair, but it keeps the next fault from becoming an outage."
-            .to_owned()
-    }];
-    let skipped = all.recommended.iter().filter(|it| it.purpose == Purpose::StopHarm);
-    let skipped = skipped.filter(|it| !includes(&own.plan, it.action) && own.harms_more(best));
-    let first = english::list(skipped.map(|it| action(situation.system, it.action)), "and");
-    sentences.extend(
-        (!first.is_empty()).then(|| {
-            format!("Next time, {first} first: the recommended steps cost {}.", best.during)
-        }),
-    );
-    sentences
-}
+        if !skipped.is_empty() && self.learner.harms_more(self.best) {
+            sentences.push(format!(
+                "Next time, {} first: the recommended steps cost {}.",
+                english::list(skipped, "and"),
+                self.best.during
+            ));
+        }
+        sentences
+    }
 
-fn criticism(debrief: &Debrief, index: usize, flaws: &[Flaw]) -> Vec<String> {
-    let (situation, all) = (&debrief.case.situation, &debrief.comparison);
-    let [own, wait, best] = [index, 0, all.best].map(|it| &all.outcomes[it]);
-    let (system, mut sentences) = (situation.system, Vec::new());
-    // Beside real damage, lesser flaws would only distract.
-    if flaws[0] == Flaw::Destructive {
-        let erased: Vec<Node> =
-            system.nodes().filter(|it| includes(&own.plan, Action::Replace(*it))).collect();
+    /// Says why a flawless response was right. If nothing needed repair, the learner either waited,
+    /// escalated without need, or escalated a fault of the monitoring.
+    fn achievement(&self) -> String {
+        let needed_repair = self.situation.faults.iter().any(Fault::needs_repair);
+        if needed_repair && self.waiting.harms_more(self.learner) {
+            return format!("You restored service. {}", self.cost_against_waiting());
+        }
+        let text = if needed_repair {
+            "Clients hardly noticed the repair, but it keeps the next fault from becoming an outage."
+        } else if self.learner.plan.is_empty() {
+            "The service needed no repair, so it was right to leave it alone."
+        } else if self.best.plan.is_empty() {
+            "The service needed no repair, and asking for help did no harm."
+        } else {
+            "You left the service alone, and had the monitoring repaired."
+        };
+        text.to_owned()
+    }
+
+    fn damage_report(&self) -> Vec<String> {
+        let system = self.situation.system;
+        let mut sentences = Vec::new();
+        let erased = targets(system, &self.learner.actions(), Action::Replace);
         if system == System::Store && !erased.is_empty() {
             sentences.push(format!("You erased {}.", names(system, &erased)));
         }
-        sentences.extend(own.damage.iter().map(|it| damage(system, *it)));
-        sentences.extend(own.harms_more(wait).then(|| against(own, wait, "if nobody had acted")));
-        return sentences;
+        sentences.extend(self.learner.damage.iter().map(|damage| damage_sentence(system, *damage)));
+        if self.learner.harms_more(self.waiting) {
+            sentences.push(self.cost_against_waiting());
+        }
+        sentences
     }
-    let needless: Vec<Action> = flaws
-        .iter()
-        .filter_map(|flaw| if let Flaw::Needless(it) = flaw { Some(*it) } else { None })
-        .collect();
-    for flaw in flaws {
-        sentences.push(match *flaw {
-            Flaw::Harmful => format!("You made it worse. {}", against(own, wait, "if nobody had acted")),
-            // The debrief's last section says what is left.
-            Flaw::Unfinished if flaws[0] == Flaw::Unfinished => unfinished(debrief, own),
-            Flaw::Premature(node) => format!(
-                "You began to rebuild {} on the bad release, with which it can forge values again. Roll back first.",
-                system.name(node)
-            ),
-            Flaw::Needless(it) if it == needless[0] => overdone(debrief, &needless),
-            Flaw::Unreported(fault) if !own.left[0].contains(&Leftover::Fault(fault)) => {
-                format!("You did not escalate, although {}.", truth::reason_to_escalate(&situation.faults[fault]))
+
+    /// Describes a flaw, unless other text covers it.
+    fn criticism(&self, flaw: Flaw) -> Option<String> {
+        match flaw {
+            // `damage_report` describes this flaw.
+            Flaw::Destructive => None,
+            Flaw::Harmful => Some(format!("You made it worse. {}", self.cost_against_waiting())),
+            // Explain this only if it is the worst flaw. The debrief's last section lists what is
+            // left in any case.
+            Flaw::Unfinished => (self.flaws[0] == Flaw::Unfinished).then(|| self.unfinished()),
+            Flaw::Premature(node) => Some(format!(
+                "You began to rebuild {} on the bad release, with which it can forge values again. \
+                 Roll back first.",
+                self.situation.system.name(node)
+            )),
+            // One sentence covers all needless actions, so write it only for the first.
+            Flaw::Needless(action) => {
+                let needless = self.needless_actions();
+                (action == needless[0]).then(|| self.overdone(&needless))
             }
-            Flaw::Slow => against(own, best, "with the recommended steps, begun promptly"),
-            Flaw::Unlucky => format!(
-                "It was sound for what you knew, but not for this fault. {}",
-                against(debrief.real(index), debrief.real(0), "if nobody had acted")
-            ),
-            _ => continue,
-        });
+            Flaw::Unreported(fault) => self.unreported(fault),
+            Flaw::Slow => {
+                Some(cost(self.learner, self.best, "with the recommended steps, begun promptly"))
+            }
+            Flaw::Unlucky => {
+                let learner = self.debrief.real_outcome(self.index);
+                let waiting = self.debrief.real_outcome(WAITING);
+                let cost = cost(learner, waiting, "if nobody had acted");
+                Some(format!("It was sound for what you knew, but not for this fault. {cost}"))
+            }
+        }
     }
-    sentences
+
+    /// Says why the response fell short.
+    fn unfinished(&self) -> String {
+        let leftovers = self.learner.real_leftovers();
+        // The real fault is cured, so the flaw comes from a rerun with a fault that looks the same.
+        if leftovers.is_empty() {
+            return "It worked, but you had not seen that, and it fails with faults that look the \
+                    same."
+                .to_owned();
+        }
+
+        let mut sentences = Vec::new();
+        for leftover in leftovers {
+            match *leftover {
+                Leftover::Fault(index) => {
+                    sentences.push(truth::cure(self.situation, &self.situation.faults[index]));
+                }
+                Leftover::Corrupt(_) => sentences.push("A rollback repairs no data.".to_owned()),
+                Leftover::OutOfService(_) => {}
+            }
+        }
+        if sentences.is_empty() {
+            return "A node that stays out of service costs redundancy.".to_owned();
+        }
+        sentences.join(" ")
+    }
+
+    /// Says why the fault at `index` had to be escalated, unless the response left it unrepaired.
+    fn unreported(&self, index: usize) -> Option<String> {
+        if self.learner.real_leftovers().contains(&Leftover::Fault(index)) {
+            return None;
+        }
+        let reason = truth::reason_to_escalate(&self.situation.faults[index]);
+        Some(format!("You did not escalate, although {reason}."))
+    }
+
+    fn needless_actions(&self) -> Vec<Action> {
+        let mut actions = Vec::new();
+        for flaw in self.flaws {
+            if let Flaw::Needless(action) = flaw {
+                actions.push(*action);
+            }
+        }
+        actions
+    }
+
+    /// Lists the needless actions, grouped by verb: "restart n1 and n2 or roll back".
+    fn overdone(&self, needless: &[Action]) -> String {
+        let system = self.situation.system;
+        let restarted = targets(system, needless, Action::Restart);
+        let removed = targets(system, needless, Action::Remove);
+        let replaced = targets(system, needless, Action::Replace);
+
+        let mut phrases = Vec::new();
+        for (verb, nodes) in
+            [("restart", &restarted), ("take out", &removed), ("replace", &replaced)]
+        {
+            if !nodes.is_empty() {
+                phrases.push(format!("{verb} {}", names(system, nodes)));
+            }
+        }
+        for &other in needless.iter().filter(|other| other.node().is_none()) {
+            phrases.push(action(system, other));
+        }
+
+        let sentence = format!("There was no need to {}.", english::list(phrases, "or"));
+        if replaced.is_empty() {
+            return sentence;
+        }
+        format!("{sentence} {}", self.reason_not_to_replace(&replaced))
+    }
+
+    fn reason_not_to_replace(&self, replaced: &[Node]) -> &'static str {
+        let was_partitioned = self
+            .situation
+            .faults
+            .iter()
+            .filter(|fault| fault.kind == Kind::Split)
+            .any(|fault| fault.nodes.iter().any(|node| replaced.contains(node)));
+        if was_partitioned {
+            return "The fault lay in the network.";
+        }
+        match self.situation.system {
+            System::Store => "A replacement erases a good copy of the data, and cannot be undone.",
+            System::Services => "A replacement is slow, and cannot be undone.",
+        }
+    }
+
+    fn cost_against_waiting(&self) -> String {
+        cost(self.learner, self.waiting, "if nobody had acted")
+    }
 }
 
-fn damage(system: System, damage: Damage) -> String {
+/// Compares the bad requests of two outcomes. `condition` says how the `other` comes about.
+fn cost(learner: &Outcome, other: &Outcome, condition: &str) -> String {
+    let bad_requests = english::count(learner.during, "bad request");
+    format!("Clients had {bad_requests}, against {} {condition}.", english::thousands(other.during))
+}
+
+/// Lists the nodes for which `actions` has an action of one `kind`, such as `Action::Restart`.
+fn targets(system: System, actions: &[Action], kind: fn(Node) -> Action) -> Vec<Node> {
+    system.nodes().filter(|node| actions.contains(&kind(*node))).collect()
+}
+
+fn damage_sentence(system: System, damage: Damage) -> String {
     match damage {
         Damage::LostWrites(lost) => {
             format!("The store lost {}.", english::count(lost, "acknowledged write"))
@@ -121,52 +273,15 @@ fn damage(system: System, damage: Damage) -> String {
             )
         }
         Damage::RiskedData(node) => format!(
-            "There was no quorum, so {} may have held writes that no reachable replica had. This rerun shows no loss.",
+            "There was no quorum, so {} may have held writes that no reachable replica had. This \
+             rerun shows no loss.",
             system.name(node)
         ),
-        Damage::ErasedDatabase => "You erased both instances of db at once. They hold no data in this model, but real ones would have lost all of it.".to_owned(),
-Damage::LostService(node) => {
+        Damage::ErasedDatabase => "You erased both instances of db at once. They hold no data in \
+            this model, but real ones would have lost all of it."
+            .to_owned(),
+        Damage::LostService(node) => {
             format!("You stopped {}, the last healthy instance of its service.", system.name(node))
         }
     }
-}
-
-/// Says why the response fell short.
-fn unfinished(debrief: &Debrief, own: &Outcome) -> String {
-    let situation = &debrief.case.situation;
-    let faults = own.left[0].iter().filter_map(|it| match it {
-        Leftover::Fault(index) => Some(truth::cure(situation, &situation.faults[*index])),
-        Leftover::Corrupt(_) => Some("A rollback repairs no data.".to_owned()),
-        Leftover::OutOfService(_) => None,
-    });
-    match (faults.collect::<Vec<_>>().join(" "), own.left[0].is_empty()) {
-        (_, true) => {
-            "It worked, but you had not seen that, and it fails with faults that look the same."
-                .into()
-        }
-        (text, _) if text.is_empty() => "A node that stays out of service costs redundancy.".into(),
-        (text, _) => text,
-    }
-}
-
-fn overdone(debrief: &Debrief, needless: &[Action]) -> String {
-    let (situation, system) = (&debrief.case.situation, debrief.case.situation.system);
-    let nodes = |verb: fn(Node) -> Action| -> Vec<Node> {
-        system.nodes().filter(|node| needless.contains(&verb(*node))).collect()
-    };
-    let [restarted, removed, replaced] =
-        [Action::Restart, Action::Remove, Action::Replace].map(nodes);
-    let verbs = [("restart", &restarted), ("take out", &removed), ("replace", &replaced)];
-    let aimed = verbs.into_iter().filter(|(_, nodes)| !nodes.is_empty());
-    let aimed = aimed.map(|(verb, nodes)| format!("{verb} {}", names(system, nodes)));
-    let others = needless.iter().filter(|it| it.node().is_none()).map(|it| action(system, *it));
-    let is_partitioned =
-        |node| situation.faults.iter().any(|it| it.kind == Kind::Split && it.nodes.contains(node));
-    let why = match system {
-        _ if replaced.iter().any(is_partitioned) => " The fault lay in the network.",
-        _ if replaced.is_empty() => "",
-        System::Store => " A replacement erases a good copy of the data, and cannot be undone.",
-        System::Services => " A replacement is slow, and cannot be undone.",
-    };
-    format!("There was no need to {}.{why}", english::list(aimed.chain(others), "or"))
 }

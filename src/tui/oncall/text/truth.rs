@@ -1,11 +1,12 @@
-//! Describes the hidden faults, what cures them, and the faults that look the same.
+//! Describes the hidden faults, what cures them, and their *twins*: other faults that look the
+//! same on the dashboard.
 
 use super::names;
 use crate::english;
 use crate::oncall::case::Answer;
-use crate::oncall::case::fault::{Fault, Home, Kind, REBOOT_TIME};
+use crate::oncall::case::fault::{Fault, Kind, Location, REBOOT_TIME};
 use crate::oncall::case::situation::Situation;
-use crate::oncall::system::VERSIONS;
+use crate::oncall::system::NEW_VERSION;
 use crate::oncall::{Class, System};
 use crate::oracles::finding::format_exact;
 
@@ -16,6 +17,7 @@ pub(super) fn name(system: System, fault: &Fault) -> String {
         Class::FalseAlarm if fault.nodes.len() != 1 => "a false alarm".to_owned(),
         Class::FalseAlarm => format!("a false alarm about {nodes}"),
         Class::Overload => "an overload".to_owned(),
+        // Half of the nodes are on one side only if a whole zone of the services is partitioned.
         Class::Partition if fault.nodes.len() * 2 == system.nodes().count() => {
             "a partition between the zones".to_owned()
         }
@@ -26,55 +28,62 @@ pub(super) fn name(system: System, fault: &Fault) -> String {
 }
 
 /// Says what happened, as a clause.
-pub(super) fn situation(system: System, fault: &Fault) -> String {
-    let (who, strength) = (names(system, &fault.nodes), fault.strength);
+pub(super) fn description(system: System, fault: &Fault) -> String {
+    let nodes = names(system, &fault.nodes);
+    let strength = fault.strength;
     let zone = fault.nodes.first().map_or("", |node| system.zone(*node));
     let text = match fault.kind {
-        Kind::MachineDied => format!("the machine of {who} died"),
-        Kind::ProcessExited => format!("the process of {who} exited, and nothing restarted it"),
-        Kind::Reboot => format!("{who} rebooted, which took {}", format_exact(REBOOT_TIME)),
+        Kind::MachineDied => format!("the machine of {nodes} died"),
+        Kind::ProcessExited => format!("the process of {nodes} exited, and nothing restarted it"),
+        Kind::Reboot => format!("{nodes} rebooted, which took {}", format_exact(REBOOT_TIME)),
         Kind::LongReboot => {
-            format!("{who} rebooted, which was to take {}", format_exact(fault.lasts))
+            format!("{nodes} rebooted, which was to take {}", format_exact(fault.lasts))
         }
-        Kind::LateRestart => format!("the process of {who} exited, and restarted late"),
-        Kind::FullDisk => format!("the disk of {who} filled up, so it crashed at every write"),
-        Kind::CrashLoop | Kind::VersionCrashes => format!("{who} crashed on every message"),
-        Kind::DropsSent => format!("{who} dropped {strength}% of the messages that it sent"),
-        Kind::DropsReceived => format!("{who} dropped {strength}% of the messages sent to it"),
-        Kind::SendsNothing => format!("{who} dropped every message that it sent"),
-        Kind::Hang => format!("the process of {who} hung"),
-        Kind::SlowDisk => format!("each disk write of {who} took {strength} ms longer"),
-        Kind::SlowNetwork => format!("each message from {who} was {strength} ms late"),
-        Kind::SlowWork => format!("{who} took {strength} ms longer for each request"),
-        Kind::DropsRequests => format!("{who} dropped {strength}% of its requests"),
-        Kind::ReturnsErrors => format!("{who} failed {strength}% of its requests with an error"),
-        Kind::StaleCache => format!("{who} served reads from a cache that it never refreshed"),
-        Kind::ForgesValues => format!("{who} sent values that no client wrote"),
+        Kind::LateRestart => format!("the process of {nodes} exited, and restarted late"),
+        Kind::FullDisk => format!("the disk of {nodes} filled up, so it crashed at every write"),
+        Kind::CrashLoop | Kind::VersionCrashes => format!("{nodes} crashed on every message"),
+        Kind::DropsSent => format!("{nodes} dropped {strength}% of the messages that it sent"),
+        Kind::DropsReceived => format!("{nodes} dropped {strength}% of the messages sent to it"),
+        Kind::SendsNothing => format!("{nodes} dropped every message that it sent"),
+        Kind::Hang => format!("the process of {nodes} hung"),
+        Kind::SlowDisk => format!("each disk write of {nodes} took {strength} ms longer"),
+        Kind::SlowNetwork => format!("each message from {nodes} was {strength} ms late"),
+        Kind::SlowWork => format!("{nodes} took {strength} ms longer for each request"),
+        Kind::DropsRequests => format!("{nodes} dropped {strength}% of its requests"),
+        Kind::ReturnsErrors => format!("{nodes} failed {strength}% of its requests with an error"),
+        Kind::StaleCache => format!("{nodes} served reads from a cache that it never refreshed"),
+        Kind::ForgesValues => format!("{nodes} sent values that no client wrote"),
         Kind::ZonePowerLoss => format!("zone {zone} lost power"),
         Kind::ZoneUplink => format!("zone {zone} lost its link to the other zones"),
-        Kind::Split => format!("the links between {who} and the other nodes failed"),
-        Kind::Unplugged => format!("every link to {who} failed"),
+        Kind::Split => format!("the links between {nodes} and the other nodes failed"),
+        Kind::Unplugged => format!("every link to {nodes} failed"),
         Kind::Surge | Kind::BusyHour => {
             format!("clients sent {strength} times as many requests as usual")
         }
-        Kind::MonitorLink => format!("the link from the monitor to {who} failed"),
+        Kind::MonitorLink => format!("the link from the monitor to {nodes} failed"),
         Kind::MonitorLoss => {
-            format!("the link from the monitor to {who} lost {strength}% of its messages")
+            format!("the link from the monitor to {nodes} lost {strength}% of its messages")
         }
         Kind::MonitorUnplugged => "the monitor lost its own link to the network".to_owned(),
     };
-    if fault.home == Home::Release { format!("in version {}, {text}", VERSIONS[1]) } else { text }
+    if fault.location == Location::Release {
+        format!("in version {NEW_VERSION}, {text}")
+    } else {
+        text
+    }
 }
 
-/// Says where a fault lives, and so what cures it.
+/// Says where a fault is located, and so what cures it.
 pub(super) fn cure(situation: &Situation, fault: &Fault) -> String {
-    let (system, is_one_of_two) = (situation.system, situation.faults.len() > 1);
-    let subject = match (is_one_of_two, &fault.nodes[..]) {
-        (false, _) => "The fault".to_owned(),
-        (true, []) => "The overload".to_owned(),
-        (true, nodes) => format!("The fault of {}", names(system, nodes)),
+    let subject = if situation.faults.len() == 1 {
+        "The fault".to_owned()
+    } else if fault.nodes.is_empty() {
+        "The overload".to_owned()
+    } else {
+        format!("The fault of {}", names(situation.system, &fault.nodes))
     };
-    match fault.home {
+    // The guarded arms are the exceptions. For any other fault, the location decides the cure.
+    match fault.location {
         _ if fault.kind == Kind::Reboot => {
             format!("{subject} was over after {}.", format_exact(REBOOT_TIME))
         }
@@ -86,16 +95,19 @@ pub(super) fn cure(situation: &Situation, fault: &Fault) -> String {
         _ if fault.kind == Kind::FullDisk => format!(
             "{subject} was a full disk. You cannot free space here, so only a replacement cures it."
         ),
-        Home::Release if fault.kind == Kind::ForgesValues => {
+        Location::Release if fault.kind == Kind::ForgesValues => {
             format!("{subject} came with the deploy. A rollback ends it, but repairs no data.")
         }
-        Home::Process => format!("{subject} lived in the process, so a restart cures it."),
-        Home::Release => format!("{subject} came with the deploy, so a rollback ends it."),
-        Home::Machine => format!("{subject} lived in the machine, so only a replacement cures it."),
-        Home::Environment if fault.passes() => {
+        Location::Process => format!("{subject} lived in the process, so a restart cures it."),
+        Location::Release => format!("{subject} came with the deploy, so a rollback ends it."),
+        Location::Machine => {
+            format!("{subject} lived in the machine, so only a replacement cures it.")
+        }
+        Location::Environment if fault.is_external() => {
             format!("{subject} is another team's to repair, so it must be escalated.")
         }
-        Home::Environment => format!(
+        // This is a long reboot, which ends by itself.
+        Location::Environment => format!(
             "{subject} would have lasted {}, so a replacement is quicker.",
             format_exact(fault.lasts)
         ),
@@ -130,6 +142,7 @@ pub(super) fn unrepaired(system: System, fault: &Fault) -> String {
     }
 }
 
+/// Names a kind of fault that can look the same as another. Only such kinds are passed here.
 pub(super) const fn short_name(kind: Kind) -> &'static str {
     match kind {
         Kind::MachineDied => "a dead machine",
@@ -145,19 +158,29 @@ pub(super) const fn short_name(kind: Kind) -> &'static str {
     }
 }
 
-/// Explains why other classes are accepted too.
+/// Explains why other classes are accepted too. Either the fault also meets the definition of
+/// another class (its `overlap`, which is gray or omission), or it has twins.
 pub(super) fn lookalikes(system: System, fault: &Fault, answer: &Answer) -> Option<String> {
-    let who = names(system, &fault.nodes);
-    let twin = |kind: &Kind| format!("{} ({})", short_name(*kind), kind.class().title());
+    let nodes = names(system, &fault.nodes);
     match answer.overlap {
-        Some(Class::Gray) => Some(format!("{who} failed its clients while it passed its health checks, so gray is right too.")),
-        Some(_) => Some(format!("{who} failed to process messages that it had received, so omission is right too.")),
-        None => (!answer.twins.is_empty()).then(|| {
-            format!(
-                "When you arrived, the dashboard, logs and probes of {who} were the same as in a rerun with {}. Such \
-                 an answer is right too, unless an action of yours had ruled it out.",
-                english::list(answer.twins.iter().map(twin), "or"),
-            )
-        }),
+        Some(Class::Gray) => Some(format!(
+            "{nodes} failed its clients while it passed its health checks, so gray is right too."
+        )),
+        Some(_) => Some(format!(
+            "{nodes} failed to process messages that it had received, so omission is right too."
+        )),
+        None if answer.twins.is_empty() => None,
+        None => {
+            let others = answer
+                .twins
+                .iter()
+                .map(|kind| format!("{} ({})", short_name(*kind), kind.class().title()));
+            Some(format!(
+                "When you arrived, the dashboard, logs and probes of {nodes} were the same as in a \
+                 rerun with {}. Such an answer is right too, unless an action of yours had ruled \
+                 it out.",
+                english::list(others, "or"),
+            ))
+        }
     }
 }
