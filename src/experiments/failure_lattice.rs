@@ -10,6 +10,9 @@
 //! - *A cannot simulate B*: B readily violates a property that many random schedules of A faults
 //!   never violate.
 //! - *A can violate the same property as B*: a weaker claim, which says nothing about how.
+//!
+//! `ARROWS` lists the claims, and `Arrow::prove` tests one. A claim names class A in its field `by`
+//! and class B in `of`: the simulation *of* B *by* A.
 
 use std::borrow::Cow;
 use std::ops::ControlFlow;
@@ -17,10 +20,11 @@ use std::ops::ControlFlow;
 use serde::Serialize;
 
 use super::Trials;
+use super::harness::scenarios::random_faults;
 use super::matrix::token;
 use crate::english;
-use crate::faults::random_schedule::{FaultMix, storm};
-use crate::lab::scenario::{PlannedFault, builtin};
+use crate::faults::random_schedule::FaultMix;
+use crate::lab::scenario::builtin;
 use crate::lab::{Report, Scenario, Trial, read_scenario};
 use crate::oracles::{State, display_names};
 use crate::sim::{Address, EventKind, Instant, Record, Span, TraceLevel};
@@ -44,7 +48,7 @@ pub enum Model {
 }
 
 impl Model {
-    /// Returns the failure class's display name, such as `crash` or `Byzantine`.
+    /// Returns the failure class's display name, such as `crash-stop` or `Byzantine`.
     pub(crate) const fn title(self) -> &'static str {
         match self {
             Model::Crash => "crash-stop",
@@ -143,9 +147,23 @@ enum Proof {
     },
 }
 
-const DLS: &str = "C. Dwork, N. Lynch and L. Stockmeyer, JACM 35(2), 1988";
+/// The outcome of the runs that test a claim.
+struct Evidence {
+    holds: bool,
+    description: String,
+    runs: u64,
+    /// Replay token of an example run.
+    token: String,
+}
+
+const DWORK_LYNCH_STOCKMEYER: &str = "C. Dwork, N. Lynch and L. Stockmeyer, JACM 35(2), 1988";
 const CRISTIAN: &str = "F. Cristian, CACM 34(2), 1991";
 
+/// The node that the faults below target.
+const FAULTY_NODE: Address = Address::Node(1);
+
+// The faults that `Proof::Indistinguishable` compares, in scenario file syntax. Each starts at 2 s
+// and never heals. A delay of 60 s outlasts the 6 s run, so a delayed message never arrives.
 const CRASH_STOP: &str = "(id: \"f\", at: \"2s\", fault: CrashStop(node: Node(\"n1\")))";
 const SEND_AND_RECEIVE_OMISSION: &str = "(id: \"f\", at: \"2s\", fault: SendOmission(node: \
     Node(\"n1\"), rate: 1.0)), (id: \"g\", at: \"2s\", fault: ReceiveOmission(node: Node(\"n1\"), \
@@ -155,15 +173,15 @@ const SEND_OMISSION: &str =
 const PAUSE: &str = "(id: \"f\", at: \"2s\", fault: Pause(node: Node(\"n1\")))";
 const PARTITION: &str =
     "(id: \"f\", at: \"2s\", fault: Partition(kind: Complete, isolate: Node(\"n1\")))";
-const LINKS_LOSE: &str = "(id: \"f\", at: \"2s\", fault: ChannelOmission(from: Node(\"n1\"), to: \
+const LOSSY_LINKS: &str = "(id: \"f\", at: \"2s\", fault: ChannelOmission(from: Node(\"n1\"), to: \
     Nodes([\"n2\", \"n3\", \"n4\", \"n5\"]), rate: 1.0)), (id: \"g\", at: \"2s\", fault: \
     ChannelOmission(from: Nodes([\"n2\", \"n3\", \"n4\", \"n5\"]), to: Node(\"n1\"), rate: 1.0))";
-const LINKS_LATE: &str = "(id: \"f\", at: \"2s\", fault: SlowLink(from: Node(\"n1\"), to: \
+const SLOW_LINKS: &str = "(id: \"f\", at: \"2s\", fault: SlowLink(from: Node(\"n1\"), to: \
     Nodes([\"n2\", \"n3\", \"n4\", \"n5\"]), by: \"60s\")), (id: \"g\", at: \"2s\", fault: \
     SlowLink(from: Nodes([\"n2\", \"n3\", \"n4\", \"n5\"]), to: Node(\"n1\"), by: \"60s\"))";
-const SENDS_LATE: &str = "(id: \"f\", at: \"2s\", fault: SlowLink(from: Node(\"n1\"), to: \
+const SLOW_OUTGOING_LINKS: &str = "(id: \"f\", at: \"2s\", fault: SlowLink(from: Node(\"n1\"), to: \
     Nodes([\"n2\", \"n3\", \"n4\", \"n5\"]), by: \"60s\"))";
-const WITHHOLDS: &str = "(id: \"f\", at: \"2s\", fault: Withhold(nodes: Node(\"n1\"), from: \
+const WITHHOLDING: &str = "(id: \"f\", at: \"2s\", fault: Withhold(nodes: Node(\"n1\"), from: \
     Nodes([\"n2\", \"n3\", \"n4\", \"n5\"])))";
 
 /// All claimed relations between failure classes, from the bottom of the hierarchy upwards.
@@ -172,7 +190,7 @@ pub static ARROWS: &[Arrow] = &[
         by: Model::Omission,
         of: Model::Crash,
         says: "A node that neither sends nor receives is indistinguishable from a crashed one.",
-        source: DLS,
+        source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: CRASH_STOP,
             simulating_faults: SEND_AND_RECEIVE_OMISSION,
@@ -194,10 +212,10 @@ pub static ARROWS: &[Arrow] = &[
         by: Model::Omission,
         of: Model::Partition,
         says: "A partition is permanent omission on all links between two groups.",
-        source: DLS,
+        source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: PARTITION,
-            simulating_faults: LINKS_LOSE,
+            simulating_faults: LOSSY_LINKS,
             has_clients: true,
         },
     },
@@ -207,8 +225,8 @@ pub static ARROWS: &[Arrow] = &[
         says: "A message that is delayed indefinitely is indistinguishable from a lost one.",
         source: CRISTIAN,
         proof: Proof::Indistinguishable {
-            simulated_faults: LINKS_LOSE,
-            simulating_faults: LINKS_LATE,
+            simulated_faults: LOSSY_LINKS,
+            simulating_faults: SLOW_LINKS,
             has_clients: true,
         },
     },
@@ -216,10 +234,10 @@ pub static ARROWS: &[Arrow] = &[
         by: Model::Byzantine,
         of: Model::Omission,
         says: "A node that can behave arbitrarily can also drop messages.",
-        source: DLS,
+        source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: SEND_OMISSION,
-            simulating_faults: WITHHOLDS,
+            simulating_faults: WITHHOLDING,
             has_clients: false,
         },
     },
@@ -227,7 +245,7 @@ pub static ARROWS: &[Arrow] = &[
         by: Model::Partition,
         of: Model::Crash,
         says: "To the other nodes, a partitioned node looks crashed.",
-        source: DLS,
+        source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: CRASH_STOP,
             simulating_faults: PARTITION,
@@ -240,8 +258,8 @@ pub static ARROWS: &[Arrow] = &[
         says: "A Byzantine node can withhold its messages for as long as a slow link would.",
         source: CRISTIAN,
         proof: Proof::Indistinguishable {
-            simulated_faults: SENDS_LATE,
-            simulating_faults: WITHHOLDS,
+            simulated_faults: SLOW_OUTGOING_LINKS,
+            simulating_faults: WITHHOLDING,
             has_clients: false,
         },
     },
@@ -305,7 +323,7 @@ pub static ARROWS: &[Arrow] = &[
         by: Model::Crash,
         of: Model::Byzantine,
         says: "A crashed node sends no incorrect messages.",
-        source: DLS,
+        source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Separation {
             scenario: "raft-v1-double-vote",
             property: "election safety",
@@ -316,7 +334,7 @@ pub static ARROWS: &[Arrow] = &[
         by: Model::Omission,
         of: Model::Byzantine,
         says: "A node that loses messages still follows the protocol.",
-        source: DLS,
+        source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Separation {
             scenario: "raft-v1-double-vote",
             property: "election safety",
@@ -364,71 +382,116 @@ impl Arrow {
     /// # Errors
     /// Fails if a built-in scenario cannot be parsed.
     pub fn prove(&self, trials: &Trials) -> Result<Proved, Report> {
-        let (holds, evidence, runs, token) = match &self.proof {
-            Proof::Indistinguishable {
-                simulated_faults: of_scenario,
-                simulating_faults: by_scenario,
-                has_clients,
-            } => {
-                let (of_scenario, by_scenario) =
-                    (cluster(of_scenario, *has_clients)?, cluster(by_scenario, *has_clients)?);
-                let same = trials.run(|seed| {
-                    seen_by_others(&of_scenario, seed) == seen_by_others(&by_scenario, seed)
-                });
-                let alike = same.iter().filter(|same| **same).count() as u64;
-                let all = trials.count;
-                let evidence = format!(
-                    "pairs of runs that the other nodes could not tell apart: {alike} of {all}"
-                );
-                (alike == all, evidence, all, token(&by_scenario, trials.seed_of(0)))
+        let evidence = match self.proof {
+            Proof::Indistinguishable { simulated_faults, simulating_faults, has_clients } => {
+                let simulated = cluster(simulated_faults, has_clients)?;
+                let simulating = cluster(simulating_faults, has_clients)?;
+                test_indistinguishable(&simulated, &simulating, trials)
             }
             Proof::SameViolation { of_scenario, by_scenario, property } => {
-                let (of_scenario, by_scenario) =
-                    (built_in_scenario(of_scenario)?, built_in_scenario(by_scenario)?);
-                let count =
-                    |scenario| count_violations(property, trials, |_| Cow::Borrowed(scenario));
-                let (first, second, all) = (count(&by_scenario), count(&of_scenario), trials.count);
-                let (violation, runs) =
-                    (display_names::for_property(property).violation, english::count(all, "run"));
-                let evidence = format!(
-                    "{violation} in {first} of {runs} with a scripted {} fault, and in {second} \
-                     of {runs} with a scripted {} fault",
-                    self.by.title(),
-                    self.of.title()
-                );
-                let token = token(&by_scenario, trials.seed_of(0));
-                (first > 0 && second > 0, evidence, 2 * all, token)
+                let of_scenario = built_in_scenario(of_scenario)?;
+                let by_scenario = built_in_scenario(by_scenario)?;
+                self.test_same_violation(&by_scenario, &of_scenario, property, trials)
             }
             Proof::Separation { scenario, property, random_class } => {
-                let scenario = built_in_scenario(scenario)?;
-                let broken = count_violations(property, trials, |_| Cow::Borrowed(&scenario));
-                let storm = |seed| Cow::Owned(with_random_faults(&scenario, random_class, seed));
-                let counterexamples = count_violations(property, trials, storm);
-                let all = trials.count;
-                let (violation, runs) =
-                    (display_names::for_property(property).violation, english::count(all, "run"));
-                let found = if counterexamples == 0 {
-                    "no counterexample in".to_owned()
-                } else {
-                    format!("also in {counterexamples} of")
-                };
-                let evidence = format!(
-                    "{violation} in {broken} of {runs} with a scripted {} fault; \
-                     {found} {runs} with random {random_class} faults",
-                    self.of.title()
-                );
-                let token = token(&scenario, trials.seed_of(0));
-                (broken > 0 && counterexamples == 0, evidence, 2 * all, token)
+                self.test_separation(&built_in_scenario(scenario)?, property, random_class, trials)
             }
         };
-        let Arrow { by, of, says, source, .. } = *self;
-        Ok(Proved { by, claim: self.claim(), of, holds, says, evidence, runs, token, source })
+        Ok(Proved {
+            by: self.by,
+            claim: self.claim(),
+            of: self.of,
+            holds: evidence.holds,
+            says: self.says,
+            evidence: evidence.description,
+            runs: evidence.runs,
+            token: evidence.token,
+            source: self.source,
+        })
+    }
+
+    /// Tests that both scenarios violate `property` with at least one seed.
+    fn test_same_violation(
+        &self,
+        by_scenario: &Scenario,
+        of_scenario: &Scenario,
+        property: &'static str,
+        trials: &Trials,
+    ) -> Evidence {
+        let by_violations = count_violations(property, trials, |_| Cow::Borrowed(by_scenario));
+        let of_violations = count_violations(property, trials, |_| Cow::Borrowed(of_scenario));
+
+        let violation = display_names::for_property(property).violation;
+        let runs = english::count(trials.count, "run");
+        Evidence {
+            holds: by_violations > 0 && of_violations > 0,
+            description: format!(
+                "{violation} in {by_violations} of {runs} with a scripted {} fault, and in \
+                 {of_violations} of {runs} with a scripted {} fault",
+                self.by.title(),
+                self.of.title()
+            ),
+            runs: 2 * trials.count,
+            token: token(by_scenario, trials.seed_of(0)),
+        }
+    }
+
+    /// Tests that `scenario` violates `property`, but never does if its faults are replaced by
+    /// random ones of `random_class`.
+    fn test_separation(
+        &self,
+        scenario: &Scenario,
+        property: &'static str,
+        random_class: &str,
+        trials: &Trials,
+    ) -> Evidence {
+        let violations = count_violations(property, trials, |_| Cow::Borrowed(scenario));
+        let counterexamples = count_violations(property, trials, |seed| {
+            Cow::Owned(with_random_faults(scenario, random_class, seed))
+        });
+
+        let violation = display_names::for_property(property).violation;
+        let runs = english::count(trials.count, "run");
+        let random_result = if counterexamples == 0 {
+            "no counterexample in".to_owned()
+        } else {
+            format!("also in {counterexamples} of")
+        };
+        Evidence {
+            holds: violations > 0 && counterexamples == 0,
+            description: format!(
+                "{violation} in {violations} of {runs} with a scripted {} fault; \
+                 {random_result} {runs} with random {random_class} faults",
+                self.of.title()
+            ),
+            runs: 2 * trials.count,
+            token: token(scenario, trials.seed_of(0)),
+        }
+    }
+}
+
+/// Tests that, with every seed, the two scenarios look the same to all but the faulty node.
+fn test_indistinguishable(
+    simulated: &Scenario,
+    simulating: &Scenario,
+    trials: &Trials,
+) -> Evidence {
+    let identical = trials
+        .count_true(|seed| seen_by_others(simulated, seed) == seen_by_others(simulating, seed));
+    let runs = trials.count;
+    Evidence {
+        holds: identical == runs,
+        description: format!(
+            "pairs of runs that the other nodes could not tell apart: {identical} of {runs}"
+        ),
+        runs,
+        token: token(simulating, trials.seed_of(0)),
     }
 }
 
 /// Builds a five-node Raft scenario with the given faults.
-fn cluster(faults: &str, clients: bool) -> Result<Scenario, Report> {
-    let workload = if clients { "Register(clients: 3)" } else { "Silent" };
+fn cluster(faults: &str, has_clients: bool) -> Result<Scenario, Report> {
+    let workload = if has_clients { "Register(clients: 3)" } else { "Silent" };
     let text = format!(
         "Scenario(title: \"an arrow of the lattice\", protocol: Raft(), nodes: 5, workload: \
          {workload}, faults: [{faults}], until: \"6s\")"
@@ -445,20 +508,21 @@ fn built_in_scenario(name: &str) -> Result<Scenario, Report> {
 fn count_violations<'a>(
     property: &str,
     trials: &Trials,
-    played: impl Fn(u64) -> Cow<'a, Scenario> + Sync,
+    scenario_for_seed: impl Fn(u64) -> Cow<'a, Scenario> + Sync,
 ) -> u64 {
-    let broken = trials.run(|seed| {
-        let scenario = played(seed);
-        let until = Instant(scenario.until.0);
-        let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
-        trial.run(until, |_, _| ControlFlow::Continue(()));
-        let verdicts = trial.oracles().verdicts(until);
-        verdicts.iter().any(|v| v.property == property && v.state == State::Violated)
-    });
-    broken.iter().filter(|broken| **broken).count() as u64
+    trials.count_true(|seed| violates(&scenario_for_seed(seed), seed, property))
 }
 
-/// Returns `scenario` with its faults replaced by a random schedule of one class.
+fn violates(scenario: &Scenario, seed: u64, property: &str) -> bool {
+    let end = Instant(scenario.until.0);
+    let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
+    trial.run(end, |_, _| ControlFlow::Continue(()));
+    let verdicts = trial.oracles().verdicts(end);
+    verdicts.iter().any(|verdict| verdict.property == property && verdict.state == State::Violated)
+}
+
+/// Returns `scenario` with its faults replaced by six random faults of one class, which all heal in
+/// the first half of the run.
 fn with_random_faults(scenario: &Scenario, class: &str, seed: u64) -> Scenario {
     let fault_mix = FaultMix {
         nodes: scenario.nodes,
@@ -470,19 +534,20 @@ fn with_random_faults(scenario: &Scenario, class: &str, seed: u64) -> Scenario {
         liars: Vec::new(),
         amnesia: false,
     };
-    let scheduled = storm(seed, &fault_mix).into_iter().zip(1..);
-    let faults = scheduled.map(|(strike, k)| PlannedFault {
-        id: format!("strike-{k}"),
-        at: strike.at,
-        until: Some(strike.until),
-        fault: strike.fault,
-    });
-    Scenario { faults: faults.collect(), ..scenario.clone() }
+    Scenario { faults: random_faults(seed, &fault_mix), ..scenario.clone() }
+}
+
+/// An event, and where and when it happened.
+#[derive(PartialEq)]
+struct Observation {
+    at: Instant,
+    observer: Address,
+    event: EventKind,
 }
 
 /// Collects the deliveries, timers, protocol events and client reports of every participant except
-/// the faulty node n1.
-fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<(Instant, Address, EventKind)> {
+/// the faulty node.
+fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<Observation> {
     let mut observed = Vec::new();
     let mut trial = Trial::new(scenario, seed, TraceLevel::Everything);
     trial.run(Instant(scenario.until.0), |record: &Record, _| {
@@ -493,8 +558,11 @@ fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<(Instant, Address, Even
                 | EventKind::Noted(_)
                 | EventKind::Client(_)
         );
-        if let Some(who) = record.who.filter(|who| is_observable && *who != Address::Node(1)) {
-            observed.push((record.at, who, record.what.clone()));
+        if is_observable
+            && let Some(observer) = record.who
+            && observer != FAULTY_NODE
+        {
+            observed.push(Observation { at: record.at, observer, event: record.what.clone() });
         }
         ControlFlow::Continue(())
     });
@@ -502,6 +570,8 @@ fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<(Instant, Address, Even
 }
 
 /// The minimum number of nodes that tolerates `t` faults of one kind, under each timing model.
+///
+/// Each minimum is a formula in `t`, or `none` if no number of nodes is enough.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Bound {
     /// Name of the failure model, such as `omission`.
@@ -516,7 +586,7 @@ pub struct Bound {
 }
 
 impl Bound {
-    /// Returns the display name of its class. `fault` is the paper's, which JSON output keeps.
+    /// Returns the display name of the failure model. JSON output uses `fault`, the paper's name.
     pub(crate) fn title(&self) -> &'static str {
         if self.fault == "fail-stop" { "crash-stop" } else { self.fault }
     }

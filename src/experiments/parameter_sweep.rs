@@ -4,6 +4,9 @@
 //! Every value runs with the same seeds. The interval between the two neighbouring values whose
 //! success rates differ most is then bisected, until no value lies between them or the maximum
 //! number of bisections is reached. This finds a cliff anywhere in the range.
+//!
+//! For example, if `pool=10` gives 40% successes and `pool=15` gives 100%, the sweep adds
+//! `pool=13`, and then continues in whichever half has the larger change.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -35,6 +38,7 @@ const BISECTIONS_MAX: usize = 6;
 pub struct Sweep {
     scenario: Scenario,
     setting_path: String,
+    /// The values to try, each as text and, if it is numeric, in parsed form for bisection.
     values: Vec<Tried>,
 }
 
@@ -89,39 +93,44 @@ impl Sweep {
     /// Fails if a setting is unknown, a value is invalid, or not exactly one setting has several
     /// values.
     pub fn new(scenario: &Scenario, settings: &[String]) -> Result<Sweep, OverrideError> {
-        let (mut fixed, mut swept) = (scenario.clone(), None);
-        let wrong = |setting: &str, wording| OverrideError { setting: setting.to_owned(), wording };
-        for setting in split_settings(&settings.join(", ")) {
-            let (setting_path, text) =
-                overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
+        let all_settings = settings.join(", ");
+        let mut scenario = scenario.clone();
+        let mut swept = None;
+        for setting in split_settings(&all_settings) {
+            let (path, text) =
+                overrides::parts(&setting).map_err(|wording| error(&setting, wording))?;
             // First try to apply the setting as a single value, and sweep it only if that fails.
             // The syntax alone cannot tell: `a..b` is a single value if the setting takes a range
             // of durations.
-            let alone = overrides::set(&fixed, &setting);
-            let several = text.contains("..") || overrides::settings(text).count() > 1;
-            match alone {
-                Ok(changed) => fixed = changed,
-                Err(unfit) if !several => return Err(unfit),
+            let has_several_values = text.contains("..") || overrides::settings(text).count() > 1;
+            match overrides::set(&scenario, &setting) {
+                Ok(changed) => scenario = changed,
+                Err(invalid) if !has_several_values => return Err(invalid),
                 Err(_) if swept.is_some() => {
                     let wording =
                         Wording::new("only one setting can have several values", "one value");
-                    return Err(wrong(&setting, wording));
+                    return Err(error(&setting, wording));
                 }
-                Err(_) => swept = Some((setting_path.to_owned(), text.to_owned())),
+                Err(_) => swept = Some((path.to_owned(), text.to_owned())),
             }
         }
-        let Some((setting_path, text)) = swept else {
+
+        let Some((path, text)) = swept else {
             let expected = "a range or a list for one of them, such as `api.db.pool=5..40`";
-            return Err(wrong(
-                &settings.join(", "),
-                Wording::new("no setting has more than one value", expected),
-            ));
+            let wording = Wording::new("no setting has more than one value", expected);
+            return Err(error(&all_settings, wording));
         };
-        let fits =
-            |value: &str| overrides::set(&fixed, &format!("{setting_path} = {value}")).is_ok();
-        let values = values(&text, fits).map_err(|wording| wrong(&setting_path, wording))?;
-        let sweep = Sweep { scenario: fixed, setting_path, values };
-        sweep.values.iter().try_for_each(|(value, _)| sweep.scenario_with(value).map(drop))?;
+        Sweep::over(scenario, path, &text)
+    }
+
+    /// Creates a sweep of one setting over the list or range in `text`, and checks each value.
+    fn over(scenario: Scenario, setting_path: String, text: &str) -> Result<Sweep, OverrideError> {
+        let mut sweep = Sweep { scenario, setting_path, values: Vec::new() };
+        sweep.values = values(text, |value| sweep.scenario_with(value).is_ok())
+            .map_err(|wording| error(&sweep.setting_path, wording))?;
+        for (value, _) in &sweep.values {
+            sweep.scenario_with(value)?;
+        }
         Ok(sweep)
     }
 
@@ -136,117 +145,149 @@ impl Sweep {
         // `steepest` holds the last interval in which the success rate changed by `CLIFF_PERCENT`
         // or more. It is reported even if further bisection splits that change into smaller ones.
         let mut steepest = None;
-        for left in (0..=BISECTIONS_MAX).rev() {
-            let Some(before) = cliff(&points) else { break };
-            steepest = Some([before, before + 1].map(|at| points[at].value.clone()));
-            if left == 0 {
+        for bisections in 0..=BISECTIONS_MAX {
+            let Some(before) = find_cliff(&points) else { break };
+            let after = before + 1;
+            steepest = Some([points[before].value.clone(), points[after].value.clone()]);
+            if bisections == BISECTIONS_MAX {
                 break;
             }
-            let (Some(low), Some(high)) = (&self.values[before].1, &self.values[before + 1].1)
-            else {
-                break;
-            };
-            let fits = |value: &Value| self.scenario_with(&value.to_string()).is_ok();
-            let Some(between) = low.between(high, fits) else { break };
-            let tried = (between.to_string(), Some(between));
-            let place = before + 1;
-            points.splice(place..place, self.run_points(std::slice::from_ref(&tried), trials));
-            self.values.insert(place, tried);
+
+            let Some(middle) = self.value_between(before, after) else { break };
+            let new_points = self.run_points(std::slice::from_ref(&middle), trials);
+            points.splice(after..after, new_points);
+            self.values.insert(after, middle);
         }
         SweepResults { setting: self.setting_path, seeds: trials.count, points, cliff: steepest }
     }
 
+    /// Returns a valid value about halfway between the values at two indices, if they are numeric.
+    fn value_between(&self, before: usize, after: usize) -> Option<Tried> {
+        let (_, Some(low)) = &self.values[before] else { return None };
+        let (_, Some(high)) = &self.values[after] else { return None };
+        let is_valid = |value: &Value| self.scenario_with(&value.to_string()).is_ok();
+        let middle = low.between(high, is_valid)?;
+        Some((middle.to_string(), Some(middle)))
+    }
+
+    /// Runs each value with every seed, and returns one point per value.
     fn run_points(&self, values: &[Tried], trials: &Trials) -> Vec<Point> {
         let seeds = trials.count as usize;
         let runs = parallel_map(values.len() * seeds, trials.threads, |run_index| {
-            let scenario = self.scenario_with(&values[run_index / seeds].0);
+            let (value, _) = &values[run_index / seeds];
             // Use consecutive seeds starting at the given one, so that `faultlab run --seed` can
             // reproduce a result.
             let seed = trials.seed + (run_index % seeds) as u64;
-            scenario.map_or_else(|_| Run::default(), |scenario| Run::of(&scenario, seed))
+            match self.scenario_with(value) {
+                Ok(scenario) => Run::of(&scenario, seed),
+                Err(_) => Run::default(),
+            }
         });
-        let points = values.iter().zip(runs.chunks(seeds.max(1)));
-        points.map(|((value, _), runs)| Point::of(value, runs)).collect()
+        let runs_by_value = values.iter().zip(runs.chunks(seeds.max(1)));
+        runs_by_value.map(|((value, _), runs)| Point::of(value, runs)).collect()
     }
+}
+
+fn error(setting: &str, wording: Wording) -> OverrideError {
+    OverrideError { setting: setting.to_owned(), wording }
 }
 
 /// Splits text into settings, keeping lists together: `pool=5, 10, wait=1s` has two settings.
 fn split_settings(text: &str) -> Vec<String> {
-    let mut all: Vec<String> = Vec::new();
+    let mut settings: Vec<String> = Vec::new();
     for part in overrides::settings(text) {
-        match all.last_mut() {
+        match settings.last_mut() {
             Some(last) if !part.contains('=') => {
                 last.push(',');
                 last.push_str(part);
             }
-            _ => all.push(part.trim().to_owned()),
+            _ => settings.push(part.trim().to_owned()),
         }
     }
-    all
+    settings
 }
 
 /// Finds the two neighbouring points whose success rates differ most. Returns the index of the
 /// first if the difference is at least `CLIFF_PERCENT`.
-fn cliff(points: &[Point]) -> Option<usize> {
-    let step = |at: usize| (points[at].good_percent - points[at + 1].good_percent).abs();
-    let steepest = (0..points.len().saturating_sub(1))
-        .filter(|at| !step(*at).is_nan())
-        .max_by(|a, b| step(*a).total_cmp(&step(*b)));
-    steepest.filter(|at| step(*at) >= CLIFF_PERCENT)
+fn find_cliff(points: &[Point]) -> Option<usize> {
+    let (index, change) = points
+        .windows(2)
+        .map(|pair| (pair[0].good_percent - pair[1].good_percent).abs())
+        .enumerate()
+        .filter(|(_, change)| !change.is_nan())
+        .max_by(|(_, a), (_, b)| a.total_cmp(b))?;
+    (change >= CLIFF_PERCENT).then_some(index)
 }
 
 impl Run {
+    /// Runs the scenario. Only the requests sent after its first fault began are counted.
     fn of(scenario: &Scenario, seed: u64) -> Run {
-        let mut run = Run::default();
-        let from = scenario.faults.iter().map(|planned| planned.at).min().unwrap_or_default();
-        let (mut history, contract) = (History::default(), Contract::of(scenario));
-        let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
+        let first_fault = scenario.faults.iter().map(|fault| fault.at).min().unwrap_or_default();
+        let is_counted = |request: &Operation| request.called_at >= Instant(first_fault.0);
+        let contract = Contract::of(scenario);
         let end = Instant(scenario.until.0);
+
+        let mut run = Run::default();
+        let mut history = History::default();
+        let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
         trial.run(end, |record, _| {
             history.observe(record);
-            if let Some(request) = history.just_completed().filter(|it| it.called_at.0 >= from.0) {
+            if let Some(request) = history.just_completed()
+                && is_counted(request)
+            {
                 run.add(request, contract.status_of(request, record.at));
             }
             ControlFlow::Continue(())
         });
-        run.requests += history.overdue(end).filter(|it| it.called_at.0 >= from.0).count() as u64;
-        let verdicts = trial.oracles().verdicts(end);
-        let failed = verdicts
-            .iter()
-            .filter(|verdict| verdict.grade != Severity::Deviation && verdict.state != State::Held);
-        run.violated = failed.map(|verdict| verdict.property).collect();
+        // Count the requests that are overdue at the end as failures, so that a system that stops
+        // responding does not appear to succeed.
+        run.requests += history.overdue(end).filter(|request| is_counted(request)).count() as u64;
+
+        // Skip deviations: they are tolerated errors, such as a false suspicion.
+        for verdict in trial.oracles().verdicts(end) {
+            if verdict.grade != Severity::Deviation && verdict.state != State::Held {
+                run.violated.push(verdict.property);
+            }
+        }
         run
     }
 
+    /// Counts a finished request. It is a success only if its response is complete and fresh.
     fn add(&mut self, request: &Operation, status: Status) {
         self.requests += 1;
-        if let Some((at, outcome)) = request.returned {
-            let is_degraded = matches!(outcome, Outcome::IN_PART | Outcome::OLD);
-            self.successes += u64::from(!is_degraded && !status.is_failed());
-            self.latencies.push(at.since(request.called_at));
+        let Some((returned_at, outcome)) = request.returned else { return };
+        let is_partial_or_stale = matches!(outcome, Outcome::IN_PART | Outcome::OLD);
+        if !is_partial_or_stale && !status.is_failed() {
+            self.successes += 1;
         }
+        self.latencies.push(returned_at.since(request.called_at));
     }
 }
 
 impl Point {
     fn of(value: &str, runs: &[Run]) -> Point {
-        let sum = |of: fn(&Run) -> u64| runs.iter().map(of).sum::<u64>();
-        let (good, all) = (sum(|run| run.successes), sum(|run| run.requests));
+        let successes: u64 = runs.iter().map(|run| run.successes).sum();
+        let requests: u64 = runs.iter().map(|run| run.requests).sum();
+
         let mut latencies: Vec<Span> =
             runs.iter().flat_map(|run| run.latencies.iter().copied()).collect();
-        let slowest = percentile(&mut latencies, 99).unwrap_or_default();
+        let p99 = percentile(&mut latencies, 99).unwrap_or_default();
+
         let mut fails = BTreeMap::new();
         for property in runs.iter().flat_map(|run| &run.violated) {
             *fails.entry(*property).or_default() += 1;
         }
-        let tenths = |number: f64| libm::round(number * 10.0) / 10.0;
         Point {
             value: value.to_owned(),
-            good_percent: tenths(good as f64 * 100.0 / all as f64),
-            slowest_ms: tenths(slowest.as_millis_f64()),
+            good_percent: round_to_tenths(successes as f64 * 100.0 / requests as f64),
+            slowest_ms: round_to_tenths(p99.as_millis_f64()),
             fails,
         }
     }
+}
+
+fn round_to_tenths(number: f64) -> f64 {
+    libm::round(number * 10.0) / 10.0
 }
 
 #[cfg(test)]

@@ -1,4 +1,14 @@
 //! When the faults of an audit begin and end, and how long each run lasts.
+//!
+//! ```text
+//! 0        settling     start             fault_end             run_length
+//! |-----------|-----------|-------------------|---------------------|
+//! |<------ warm-up ------>|<--- duration ---->|<- recovery_period ->|
+//! ```
+//!
+//! The phases are sized from the service graph: long enough for its automation to react, and for
+//! rare request types to be sampled. If the run would then take too many events, they are shortened
+//! in proportion, unless the user chose the duration.
 
 use super::configured_request_rates::time_for;
 use super::default_slos::DEFAULT_RECOVERY;
@@ -12,7 +22,8 @@ use crate::sim::Span;
 /// Target number of requests for the rarest request type or traffic source during a fault.
 const REQUESTS_WANTED: u64 = 50;
 const WARM_UP_MIN: Span = Span::secs(10);
-const SCALING_ROUNDS_MAX: usize = 8;
+/// The most rounds of autoscaling that the warm-up allows for.
+const SCALING_ROUNDS_MAX: u64 = 8;
 const DURATION_MIN: Span = Span::secs(30);
 pub(crate) const DURATION_MAX: Span = Span::secs(1_800);
 /// Upper bound on both the warm-up before the fault and the recovery period after it.
@@ -29,6 +40,7 @@ pub(crate) struct Schedule {
     pub start: Span,
     /// The part of the warm-up in which autoscalers may still be adding instances. It is not judged.
     pub settling: Span,
+    /// How long the fault lasts.
     pub duration: Span,
     /// How long the run continues after the fault ends.
     pub recovery_period: Span,
@@ -38,44 +50,68 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     /// Chooses the schedule for a service graph that generates `events_per_second` events per
-    /// simulated second. `chosen` is the user's `--duration`, if any.
+    /// simulated second. `requested_duration` is the user's `--duration`, if any.
     pub(super) fn new(
         scenario: &Scenario,
         layout: &ServiceGraph,
-        chosen: Option<Span>,
+        requested_duration: Option<Span>,
         events_per_second: u64,
     ) -> Schedule {
+        let schedule = Schedule::full_length(scenario, layout, requested_duration);
+        let events = schedule.estimated_events(events_per_second);
+        if requested_duration.is_some() || events <= EVENTS_PER_RUN {
+            return schedule;
+        }
+        schedule.shortened(events)
+    }
+
+    /// Chooses the schedule without regard to the event budget.
+    fn full_length(
+        scenario: &Scenario,
+        layout: &ServiceGraph,
+        requested_duration: Option<Span>,
+    ) -> Schedule {
         let timeout = build_simulation::bounds(scenario).deadline;
-        let longest = |time: fn(&PartSpec) -> Span| {
-            let services = layout.parts.iter().filter(|part| !part.is_outside());
-            services.map(|part| time(&part.spec)).max().unwrap_or_default()
-        };
-        let groups = RequestGroup::list(layout).into_iter();
-        let sampling = groups.filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED));
-        let needed = sampling.fold(longest(reaction_time) + timeout, Span::max);
-        let duration = chosen.unwrap_or(ceil(needed.clamp(DURATION_MIN, DURATION_MAX), 10));
+        let duration = requested_duration.unwrap_or(default_duration(layout, timeout));
         // Make the warm-up and the recovery period each at least a quarter as long as the fault.
         // Rare request types need that long to collect enough samples to detect recovery.
         let margin = Span(duration.0 / 4);
-        let settling = layout.parts.iter().map(settling_time).max().unwrap_or_default();
-        let settling = settling.min(MARGIN_MAX - WARM_UP_MIN);
-        let start = margin.max(WARM_UP_MIN + settling);
-        let recovery = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);
-        let recovery_period = recovery.fold(DEFAULT_RECOVERY, Span::max)
-            + timeout.max(margin)
-            + longest(|it| it.startup);
-        let [start, recovery_period] =
-            [start, recovery_period].map(|time| ceil(time.min(MARGIN_MAX), 5));
-        let full = Schedule { start, settling, duration, recovery_period, shortened_from: None };
-        let events = full.estimated_events(events_per_second);
-        if chosen.is_some() || events <= EVENTS_PER_RUN {
-            return full;
+
+        // Let the autoscalers settle, and then measure the healthy system for at least
+        // `WARM_UP_MIN`.
+        let slowest_settling = layout.parts.iter().map(settling_time).max().unwrap_or_default();
+        let settling = slowest_settling.min(MARGIN_MAX - WARM_UP_MIN);
+        let warm_up = margin.max(WARM_UP_MIN + settling);
+
+        // After the fault, wait for the longest recovery objective, and then long enough for the
+        // last requests to finish and for an instance to start.
+        let objectives = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);
+        let allowed_recovery = objectives.fold(DEFAULT_RECOVERY, Span::max);
+        let startup = max_over_services(layout, |spec| spec.startup);
+        let recovery_period = allowed_recovery + timeout.max(margin) + startup;
+
+        Schedule {
+            start: ceil_to_seconds(warm_up.min(MARGIN_MAX), 5),
+            settling,
+            duration,
+            recovery_period: ceil_to_seconds(recovery_period.min(MARGIN_MAX), 5),
+            shortened_from: None,
         }
-        let shorten = |time: Span| ceil(Span(time.0 * EVENTS_PER_RUN / events), 1).max(PHASE_MIN);
-        let shortened_from = Some(duration).filter(|it| shorten(*it) < *it);
-        let [warm_up, duration, recovery_period] =
-            [start - settling, duration, recovery_period].map(shorten);
-        Schedule { start: settling + warm_up, settling, duration, recovery_period, shortened_from }
+    }
+
+    /// Scales down a schedule that would take `events` events, to fit the event budget. The
+    /// settling time stays the same.
+    fn shortened(self, events: u64) -> Schedule {
+        let shorten =
+            |time: Span| ceil_to_seconds(Span(time.0 * EVENTS_PER_RUN / events), 1).max(PHASE_MIN);
+        let duration = shorten(self.duration);
+        Schedule {
+            start: self.settling + shorten(self.start - self.settling),
+            settling: self.settling,
+            duration,
+            recovery_period: shorten(self.recovery_period),
+            shortened_from: (duration < self.duration).then_some(self.duration),
+        }
     }
 
     /// Returns the time at which the fault ends.
@@ -94,6 +130,23 @@ impl Schedule {
     }
 }
 
+/// Returns how long a fault must last for every service to react, and for every request type and
+/// traffic source to make `REQUESTS_WANTED` requests. `timeout` is the clients' deadline.
+fn default_duration(layout: &ServiceGraph, timeout: Span) -> Span {
+    let reaction = max_over_services(layout, reaction_time) + timeout;
+    let needed = RequestGroup::list(layout)
+        .into_iter()
+        .filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED))
+        .fold(reaction, Span::max);
+    ceil_to_seconds(needed.clamp(DURATION_MIN, DURATION_MAX), 10)
+}
+
+/// Returns the greatest `time` of any service other than a traffic source.
+fn max_over_services(layout: &ServiceGraph, time: fn(&PartSpec) -> Span) -> Span {
+    let services = layout.parts.iter().filter(|service| !service.is_outside());
+    services.map(|service| time(&service.spec)).max().unwrap_or_default()
+}
+
 /// Returns the longest time that a service's automation needs to react to a fault, by ejecting,
 /// restarting or adding an instance, or that its messages may wait.
 fn reaction_time(spec: &PartSpec) -> Span {
@@ -106,20 +159,26 @@ fn reaction_time(spec: &PartSpec) -> Span {
 }
 
 /// Returns how long an autoscaler may take to reach its maximum. While all workers are busy, each
-/// round divides the number of instances by the target utilisation.
+/// round divides the number of instances by the target utilisation. With a target of 50%, going
+/// from 2 to 8 instances takes two rounds.
 fn settling_time(service: &ResolvedService) -> Span {
     let Some(scale) = &service.spec.autoscale else { return Span::ZERO };
-    let grow = |count: &u64| Some((count * 1_000_000).div_ceil(scale.target.as_ppm().into()));
-    let sizes = std::iter::successors(Some(service.min_instances.into()), grow);
-    let rounds = sizes.take(SCALING_ROUNDS_MAX).take_while(|it| *it < service.spec.copies.into());
-    Span(scaling_time(&service.spec).0 * rounds.count() as u64)
+    let instances_max = u64::from(service.spec.copies);
+    let mut instances = u64::from(service.min_instances);
+    let mut rounds = 0;
+    while instances < instances_max && rounds < SCALING_ROUNDS_MAX {
+        instances = (instances * 1_000_000).div_ceil(scale.target.as_ppm().into());
+        rounds += 1;
+    }
+    Span(scaling_time(&service.spec).0 * rounds)
 }
 
+/// Returns how long one round of autoscaling takes.
 fn scaling_time(spec: &PartSpec) -> Span {
     spec.autoscale.as_ref().map_or(Span::ZERO, |scale| scale.interval + scale.delay + spec.startup)
 }
 
 /// Rounds up to a multiple of `seconds`.
-fn ceil(time: Span, seconds: u64) -> Span {
+fn ceil_to_seconds(time: Span, seconds: u64) -> Span {
     Span(time.0.next_multiple_of(Span::secs(seconds).0))
 }

@@ -60,12 +60,14 @@ impl Fault {
     /// nodes that model human operators.
     pub fn all(layout: &ServiceGraph, severity: Severity) -> Vec<Fault> {
         let mut faults = Vec::new();
-        for (service, part) in layout.parts.iter().enumerate() {
-            if part.is_outside() || part.spec.repairs.is_some() {
+        for (index, service) in layout.parts.iter().enumerate() {
+            let is_traffic_source = service.is_outside();
+            let is_operator = service.spec.repairs.is_some();
+            if is_traffic_source || is_operator {
                 continue;
             }
-            let slowdown = severity.slowdown.unwrap_or_else(|| slowdown(part));
-            let kinds = [
+            let slowdown = severity.slowdown.unwrap_or_else(|| default_slowdown(service));
+            let mut kinds = vec![
                 FaultKind::Crash,
                 FaultKind::Hang,
                 FaultKind::Slowdown(slowdown),
@@ -73,8 +75,10 @@ impl Fault {
             ];
             // Skip replica loss for a single-instance service, where callers cannot distinguish it
             // from a hang.
-            let loss = (part.min_instances > 1).then_some(FaultKind::ReplicaLoss);
-            faults.extend(kinds.into_iter().chain(loss).map(|kind| Fault { service, kind }));
+            if service.min_instances > 1 {
+                kinds.push(FaultKind::ReplicaLoss);
+            }
+            faults.extend(kinds.into_iter().map(|kind| Fault { service: index, kind }));
         }
         faults
     }
@@ -82,9 +86,12 @@ impl Fault {
     /// Converts the fault to a scenario's `FaultSpec`. The target is given by name, so that it
     /// stays valid if a fix adds instances to other services.
     pub fn spec(self, layout: &ServiceGraph) -> FaultSpec {
-        let part = &layout.parts[self.service];
-        let is_one_of_several = self.kind == FaultKind::ReplicaLoss && part.spec.copies > 1;
-        let name = if is_one_of_several { format!("{}.1", part.name) } else { part.name.clone() };
+        let service = &layout.parts[self.service];
+        // A replica loss targets only the first instance, such as `db.1`. The service's own name
+        // targets all of its instances.
+        let is_one_of_several = self.kind == FaultKind::ReplicaLoss && service.spec.copies > 1;
+        let name =
+            if is_one_of_several { format!("{}.1", service.name) } else { service.name.clone() };
         let node = Target::Named(vec![name]);
         match self.kind {
             FaultKind::Crash => FaultSpec::Kill { node, down: None },
@@ -97,6 +104,6 @@ impl Fault {
 }
 
 /// Returns the default slowdown for a service: a delay that at least doubles its service time.
-fn slowdown(part: &ResolvedService) -> Span {
-    super::round_up(part.takes(Kind::default())).max(SLOWDOWN_MIN)
+fn default_slowdown(service: &ResolvedService) -> Span {
+    super::round_up(service.takes(Kind::default())).max(SLOWDOWN_MIN)
 }

@@ -1,9 +1,29 @@
 //! Finds the dependencies that are marked `optional` and should therefore contain a fault.
+//!
+//! A request carries on if a call to an optional dependency fails. In this graph, a fault in `ads`
+//! or `ads-db` should not fail any request, and `optional_edges_to` returns the edge from `web` to
+//! `ads` for both. For `db` it returns nothing, because `db` is required.
+//!
+//! ```text
+//! users --> web --> db
+//!            '--(optional)--> ads --> ads-db
+//! ```
+//!
+//! Services are identified by their index in the graph. Different request types may call different
+//! dependencies, so each *stream* (one request type from one traffic source) is followed
+//! separately.
 
-use super::configured_request_rates::streams;
+use super::configured_request_rates::streams_in;
 use super::fix_settings::Edge;
 use crate::lab::service_levels::RequestGroup;
 use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
+
+/// The dependencies that a walk through the service graph follows.
+#[derive(Clone, Copy)]
+enum Follow {
+    Required,
+    All,
+}
 
 /// Lists the optional dependencies through which a request type or traffic source (`group`) reaches
 /// `service`. Returns an empty list if any of its requests also reach `service` by a path with no
@@ -13,53 +33,58 @@ pub(super) fn optional_edges_to(
     group: RequestGroup,
     service: usize,
 ) -> Vec<Edge> {
-    let mut barriers = Vec::new();
-    for stream in streams(layout).filter(|it| group.contains(it.source, it.kind)) {
-        let reached =
-            |from, follow_optional| reachable_services(layout, from, stream.kind, follow_optional);
-        if reached(stream.source, false)[service] {
-            return Vec::new();
-        }
-        let is_reached = reached(stream.source, true);
-        for (caller, part) in layout.parts.iter().enumerate().filter(|it| is_reached[it.0]) {
-            let optional = called_dependencies(part, stream.kind)
-                .filter(|dependency_index| part.need(*dependency_index).optional);
-            let on_path = optional
-                .filter(|dependency_index| reached(part.needs[*dependency_index], true)[service]);
-            barriers.extend(on_path.map(|dependency_index| Edge { caller, dependency_index }));
+    if needs_service(layout, group, service) {
+        return Vec::new();
+    }
+    let mut edges = Vec::new();
+    for stream in streams_in(layout, group) {
+        let reachable_from = |from| reachable_services(layout, from, stream.kind, Follow::All);
+        let is_reachable = reachable_from(stream.source);
+        for (caller, caller_service) in layout.parts.iter().enumerate() {
+            if !is_reachable[caller] {
+                continue;
+            }
+            for dependency_index in called_dependencies(caller_service, stream.kind) {
+                let callee = caller_service.needs[dependency_index];
+                let is_optional = caller_service.need(dependency_index).optional;
+                if is_optional && reachable_from(callee)[service] {
+                    edges.push(Edge { caller, dependency_index });
+                }
+            }
         }
     }
-    barriers
+    edges
 }
 
 /// Returns whether any request of `group` cannot succeed without `service`.
 pub(super) fn needs_service(layout: &ServiceGraph, group: RequestGroup, service: usize) -> bool {
-    let mut own = streams(layout).filter(|it| group.contains(it.source, it.kind));
-    own.any(|it| reachable_services(layout, it.source, it.kind, false)[service])
+    streams_in(layout, group).any(|stream| {
+        reachable_services(layout, stream.source, stream.kind, Follow::Required)[service]
+    })
 }
 
-/// Iterates over the indices in `part.needs` of the dependencies that a request of type `kind`
+/// Iterates over the indices in `service.needs` of the dependencies that a request of type `kind`
 /// calls.
-fn called_dependencies(part: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
-    (0..part.needs.len()).filter(move |place| !part.times(*place, kind).is_never())
+fn called_dependencies(service: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
+    (0..service.needs.len()).filter(move |index| !service.times(*index, kind).is_never())
 }
 
 /// Returns, for each service, whether a request of `kind` to `from` reaches it.
-fn reachable_services(
-    layout: &ServiceGraph,
-    from: usize,
-    kind: Kind,
-    follow_optional: bool,
-) -> Vec<bool> {
-    let (mut reached, mut next) = (vec![false; layout.parts.len()], vec![from]);
-    while let Some(service) = next.pop() {
-        if !std::mem::replace(&mut reached[service], true) {
-            let part = &layout.parts[service];
-            let is_followed = |place: &usize| follow_optional || !part.need(*place).optional;
-            next.extend(
-                called_dependencies(part, kind).filter(is_followed).map(|place| part.needs[place]),
-            );
+fn reachable_services(layout: &ServiceGraph, from: usize, kind: Kind, follow: Follow) -> Vec<bool> {
+    let mut is_reachable = vec![false; layout.parts.len()];
+    let mut to_visit = vec![from];
+    while let Some(index) = to_visit.pop() {
+        if is_reachable[index] {
+            continue;
+        }
+        is_reachable[index] = true;
+
+        let service = &layout.parts[index];
+        for dependency_index in called_dependencies(service, kind) {
+            if matches!(follow, Follow::All) || !service.need(dependency_index).optional {
+                to_visit.push(service.needs[dependency_index]);
+            }
         }
     }
-    reached
+    is_reachable
 }

@@ -1,4 +1,12 @@
 //! The search for the smallest change that meets the SLO despite a fault.
+//!
+//! The candidates from `slo_fix_candidates` are simulated in order. The first that passes is then
+//! stripped of the settings that it does not need.
+//!
+//! A candidate passes if it meets the SLO under the fault with `SEEDS` seeds, and does not make the
+//! fault-free system worse. Two limits save time. The whole search may simulate only `events_max`
+//! events, and a single run is abandoned once it has spent its *error budget*, the number of bad
+//! requests that the SLO allows.
 
 use super::default_slos::{has_spent_budget, missed_objectives};
 use super::faults_to_inject::Fault;
@@ -8,7 +16,6 @@ use super::run_without_oracles::Simulation;
 use super::slo_fix_candidates::{Candidates, Change};
 use super::{Audit, Edge, Setting, SideEffect};
 use crate::lab::Scenario;
-use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::slo::Slo;
 use crate::lab::service_levels::{ServiceLevels, Stats};
 use crate::sim::{Span, TraceLevel};
@@ -28,6 +35,8 @@ pub(crate) struct Fix {
     pub stats_during_fault: Stats,
     /// The calls that must be idempotent for the fix to be safe.
     pub repeated_calls: Vec<Edge>,
+    /// The other faults that this fix makes worse. Empty until the search is over and
+    /// `side_effects::record` has run.
     pub side_effects: Vec<SideEffect>,
 }
 
@@ -55,57 +64,74 @@ impl SearchResult {
             SearchResult::Exhausted | SearchResult::Unfinished => None,
         }
     }
+
+    /// Returns whether a fix was found that makes no dependency optional.
+    pub(super) fn has_technical_fix(&self) -> bool {
+        self.fix().is_some_and(|fix| !fix.is_product_decision())
+    }
+}
+
+/// A search that has ended.
+pub(super) struct Search {
+    pub result: SearchResult,
+    /// The number of events that the search simulated.
+    pub events: u64,
 }
 
 /// Tries the candidate fixes in order until one works or `events_max` events have been simulated.
-/// Also returns the number of events used.
-pub(super) fn search(audit: &Audit, fault: Fault, events_max: u64) -> (SearchResult, u64) {
-    let mut searcher = Searcher { audit, fault, slo: &audit.scenario.slo, events: 0, events_max };
-    (searcher.first_fix(true), searcher.events)
+pub(super) fn search(audit: &Audit, fault: Fault, events_max: u64) -> Search {
+    let searcher = Searcher { audit, fault, slo: &audit.scenario.slo, events: 0, events_max };
+    searcher.first_fix(candidates(audit, fault))
 }
 
 /// Searches for a change that meets `slo`, the objectives of the requests that do not need the
 /// faulty service, and makes no dependency optional.
-pub(super) fn contain(
-    audit: &Audit,
-    fault: Fault,
-    slo: &Slo,
-    events_max: u64,
-) -> (Option<Fix>, u64) {
-    let mut searcher = Searcher { audit, fault, slo, events: 0, events_max };
-    (searcher.first_fix(false).fix().cloned(), searcher.events)
+pub(super) fn contain(audit: &Audit, fault: Fault, slo: &Slo, events_max: u64) -> Search {
+    let mut changes = candidates(audit, fault);
+    changes.retain(|change| !change.iter().any(Setting::makes_optional));
+    Searcher { audit, fault, slo, events: 0, events_max }.first_fix(changes)
 }
 
+fn candidates(audit: &Audit, fault: Fault) -> Vec<Change> {
+    let Audit { scenario, service_graph: layout, latencies, .. } = audit;
+    Candidates { scenario, layout, latencies, fault }.list()
+}
+
+/// The state of one search.
 struct Searcher<'a> {
     audit: &'a Audit,
     slo: &'a Slo,
     fault: Fault,
+    /// The number of events simulated so far.
     events: u64,
     events_max: u64,
 }
 
 impl Searcher<'_> {
-    fn first_fix(&mut self, allows_optional: bool) -> SearchResult {
-        let Audit { scenario, layout, latencies, .. } = self.audit;
-        let mut changes = Candidates { scenario, layout, latencies, fault: self.fault }.list();
-        changes.retain(|it| allows_optional || !it.iter().any(Setting::makes_optional));
+    fn first_fix(mut self, changes: Vec<Change>) -> Search {
         for change in changes {
             if self.events >= self.events_max {
-                return SearchResult::Unfinished;
+                return Search { result: SearchResult::Unfinished, events: self.events };
             }
             if let Some(fix) = self.confirm(change) {
-                return SearchResult::Found(self.minimise(fix));
+                let minimal = self.minimise(fix);
+                return Search { result: SearchResult::Found(minimal), events: self.events };
             }
         }
-        SearchResult::Exhausted
+        Search { result: SearchResult::Exhausted, events: self.events }
     }
 
-    /// Removes each setting that the fix does not need to meet the SLO.
+    /// Removes each setting that the fix does not need to meet the SLO. This may take the search up
+    /// to twice its limit on events.
     fn minimise(&mut self, mut fix: Fix) -> Fix {
         for setting in fix.settings.clone() {
-            let rest: Change = fix.settings.iter().filter(|it| **it != setting).cloned().collect();
-            if !rest.is_empty() && self.events < self.events_max * 2 {
-                fix = self.confirm(rest).unwrap_or(fix);
+            let mut others = fix.settings.clone();
+            others.retain(|other| *other != setting);
+            if others.is_empty() || self.events >= self.events_max * 2 {
+                continue;
+            }
+            if let Some(smaller) = self.confirm(others) {
+                fix = smaller;
             }
         }
         fix
@@ -116,35 +142,59 @@ impl Searcher<'_> {
     fn confirm(&mut self, settings: Change) -> Option<Fix> {
         let Audit { scenario, seed, baseline, .. } = self.audit;
         let changed = with_settings(scenario, &settings)?;
+
+        // Every seed must pass, but only the first seed's measurements are reported.
         let faulty = self.audit.with_fault(&changed, self.fault);
         let stats_during_fault = self.passing_run(&faulty, *seed)?.overall().during;
         for offset in 1..SEEDS {
             self.passing_run(&faulty, seed.wrapping_add(offset))?;
         }
+
         let without_fault = self.passing_run(&changed, *seed)?;
-        (!is_regression(&without_fault, baseline)).then_some(Fix {
+        if is_regression(&without_fault, baseline) {
+            return None;
+        }
+        Some(Fix {
             fault: self.fault,
             settings,
             stats_during_fault,
-            repeated_calls: repeated_calls(&self.audit.layout, &changed.service_graph()?),
+            repeated_calls: repeated_calls(&self.audit.service_graph, &changed.service_graph()?),
             side_effects: Vec::new(),
         })
     }
 
-    /// Runs a scenario and returns its service levels if it meets the SLO. Stops early once an
-    /// error budget is exhausted.
+    /// Runs a scenario and returns its service levels if it meets the SLO.
     fn passing_run(&mut self, scenario: &Scenario, seed: u64) -> Option<ServiceLevels> {
-        let Audit { schedule, baseline, .. } = self.audit;
         let mut run = Simulation::new(scenario, seed, TraceLevel::Milestones);
-        let since = if scenario.faults.is_empty() { schedule.settling } else { Span::ZERO };
-        let is_finished = (1..=CHECKPOINTS).all(|step| {
-            let time = schedule.start + Span(schedule.duration.0 * step / CHECKPOINTS);
-            run.advance(time, MOVES_MAX, |_| ())
-                && !has_spent_budget(&run.levels(since), baseline, self.slo)
-        }) && run.advance(scenario.until, MOVES_MAX, |_| ());
+        // Measure a fault-free run like the baseline with which it is compared: only after the
+        // autoscalers have settled.
+        let measured_from =
+            if scenario.faults.is_empty() { self.audit.schedule.settling } else { Span::ZERO };
+        let is_finished = self.run_within_error_budget(&mut run, measured_from, scenario.until);
         self.events += run.events();
-        is_finished
-            .then(|| run.levels(since))
-            .filter(|it| missed_objectives(it, self.slo).is_empty())
+        if !is_finished {
+            return None;
+        }
+        let levels = run.levels(measured_from);
+        missed_objectives(&levels, self.slo).is_empty().then_some(levels)
+    }
+
+    /// Runs to the time `end`, but stops early once an error budget is exhausted. Returns whether
+    /// the run reached `end`.
+    fn run_within_error_budget(
+        &self,
+        run: &mut Simulation,
+        measured_from: Span,
+        end: Span,
+    ) -> bool {
+        let Audit { schedule, baseline, .. } = self.audit;
+        for checkpoint in 1..=CHECKPOINTS {
+            let time = schedule.start + Span(schedule.duration.0 * checkpoint / CHECKPOINTS);
+            let has_arrived = run.advance_to(time);
+            if !has_arrived || has_spent_budget(&run.levels(measured_from), baseline, self.slo) {
+                return false;
+            }
+        }
+        run.advance_to(end)
     }
 }

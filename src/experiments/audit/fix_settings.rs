@@ -2,11 +2,15 @@
 //!
 //! A search tries thousands of settings, so they are applied to the scenario directly. Only those
 //! in the report are formatted as `--set` text.
+//!
+//! For example, `Setting::Call(edge, CallValue::Attempts(3))` for the edge from `web` to `db` is
+//! reported as `web.db.attempts=3`.
 
 use crate::lab::Scenario;
 use crate::lab::scenario::overrides;
 use crate::mechanisms::circuit_breaker::BreakerSpec;
 use crate::protocols::ProtocolSpec;
+use crate::protocols::mesh::config_value_types::Named;
 use crate::protocols::mesh::{NeedSpec, PartSpec, ServiceGraph};
 use crate::sim::{Rate, Span};
 
@@ -17,6 +21,20 @@ pub(crate) struct Edge {
     pub dependency_index: usize,
 }
 
+impl Edge {
+    /// Iterates over the dependencies of all services, in file order.
+    pub(super) fn all(layout: &ServiceGraph) -> impl Iterator<Item = Edge> {
+        layout.parts.iter().enumerate().flat_map(|(caller, service)| {
+            (0..service.needs.len()).map(move |dependency_index| Edge { caller, dependency_index })
+        })
+    }
+
+    /// Returns the settings of this dependency, such as its timeout.
+    pub(super) fn spec_in(self, layout: &ServiceGraph) -> &NeedSpec {
+        layout.parts[self.caller].need(self.dependency_index)
+    }
+}
+
 /// A new value for a field of a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CallValue {
@@ -24,6 +42,7 @@ pub(crate) enum CallValue {
     Attempts(u16),
     RetryAllFailures,
     RetryBudget(Rate),
+    /// Sends a duplicate call to a second instance after this delay.
     Hedge(Span),
     CircuitBreaker,
     Pool(u32),
@@ -34,7 +53,9 @@ pub(crate) enum CallValue {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ServiceValue {
     CheckInterval(Span),
+    /// Stops the health check from testing the service's dependencies.
     ShallowCheck,
+    /// Stops the liveness probe from testing the service's dependencies.
     ShallowLiveness,
     Queue(u32),
     Workers(u32),
@@ -45,22 +66,24 @@ pub(crate) enum ServiceValue {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Setting {
     Call(Edge, CallValue),
+    /// A field of the service with this index.
     Service(usize, ServiceValue),
-    /// One of the changes that `run` tries, in the syntax of `--set`.
+    /// A change from the list that `faultlab run` suggests after a failure, in the syntax of
+    /// `--set`.
     Suggested(String),
 }
 
 impl CallValue {
-    fn apply(self, need: &mut NeedSpec) {
+    fn apply(self, dependency: &mut NeedSpec) {
         match self {
-            CallValue::Timeout(timeout) => need.timeout = timeout,
-            CallValue::Attempts(attempts) => need.tries = attempts,
-            CallValue::RetryAllFailures => need.retry_on = None,
-            CallValue::RetryBudget(rate) => need.budget = Some(rate),
-            CallValue::Hedge(delay) => need.hedge = Some(delay),
-            CallValue::CircuitBreaker => need.breaker = Some(BreakerSpec::default()),
-            CallValue::Pool(size) => need.pool = size,
-            CallValue::Optional => need.optional = true,
+            CallValue::Timeout(timeout) => dependency.timeout = timeout,
+            CallValue::Attempts(attempts) => dependency.tries = attempts,
+            CallValue::RetryAllFailures => dependency.retry_on = None,
+            CallValue::RetryBudget(rate) => dependency.budget = Some(rate),
+            CallValue::Hedge(delay) => dependency.hedge = Some(delay),
+            CallValue::CircuitBreaker => dependency.breaker = Some(BreakerSpec::default()),
+            CallValue::Pool(size) => dependency.pool = size,
+            CallValue::Optional => dependency.optional = true,
         }
     }
 
@@ -79,18 +102,18 @@ impl CallValue {
 }
 
 impl ServiceValue {
-    fn apply(self, part: &mut PartSpec) {
+    fn apply(self, service: &mut PartSpec) {
         match self {
-            ServiceValue::CheckInterval(interval) => part.check.every = interval,
-            ServiceValue::ShallowCheck => part.check.clear_dependencies(),
+            ServiceValue::CheckInterval(interval) => service.check.every = interval,
+            ServiceValue::ShallowCheck => service.check.clear_dependencies(),
             ServiceValue::ShallowLiveness => {
-                if let Some(probe) = &mut part.liveness {
+                if let Some(probe) = &mut service.liveness {
                     probe.depends_on.clear();
                 }
             }
-            ServiceValue::Queue(length) => part.queue = length,
-            ServiceValue::Workers(count) => part.workers = count,
-            ServiceValue::Replicas(count) => part.copies = count,
+            ServiceValue::Queue(length) => service.queue = length,
+            ServiceValue::Workers(count) => service.workers = count,
+            ServiceValue::Replicas(count) => service.copies = count,
         }
     }
 
@@ -107,18 +130,27 @@ impl ServiceValue {
 }
 
 impl Setting {
+    /// Changes the scenario. Returns `None` if the setting does not apply to it.
     fn apply(&self, scenario: &mut Scenario) -> Option<()> {
         let ProtocolSpec::Mesh(spec) = &mut scenario.protocol else { return None };
+        let Named(services) = &mut spec.parts;
         match *self {
             Setting::Suggested(ref text) => {
                 *scenario = overrides::set(scenario, text).ok()?;
                 return Some(());
             }
-            Setting::Call(Edge { caller, dependency_index }, value) => {
-                value.apply(&mut spec.parts.0[caller].1.needs.0[dependency_index].1);
+            Setting::Call(edge, value) => {
+                let (_, caller) = &mut services[edge.caller];
+                let Named(dependencies) = &mut caller.needs;
+                let (_, dependency) = &mut dependencies[edge.dependency_index];
+                value.apply(dependency);
             }
-            Setting::Service(service, value) => value.apply(&mut spec.parts.0[service].1),
+            Setting::Service(index, value) => {
+                let (_, service) = &mut services[index];
+                value.apply(service);
+            }
         }
+        // Recount the nodes, because the setting may have added a replica.
         scenario.nodes = spec.parts.nodes();
         Some(())
     }
@@ -131,24 +163,26 @@ impl Setting {
     /// Formats the setting in the syntax of `--set`.
     pub fn text(&self, scenario: &Scenario) -> String {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return String::new() };
+        let Named(services) = &spec.parts;
         match *self {
             Setting::Suggested(ref text) => text.replace(" = ", "="),
-            Setting::Service(service, value) => {
-                format!("{}.{}", spec.parts.0[service].0, value.text())
+            Setting::Service(index, value) => {
+                let (name, _) = &services[index];
+                format!("{name}.{}", value.text())
             }
-            Setting::Call(Edge { caller, dependency_index }, value) => {
-                let (caller, part) = &spec.parts.0[caller];
-                let (callee, value) = (&part.needs.0[dependency_index].0, value.text());
-                let short = format!("{caller}.{callee}.{value}");
+            Setting::Call(edge, value) => {
+                let (caller, caller_spec) = &services[edge.caller];
+                let callee = caller_spec.needs.names()[edge.dependency_index];
+                let assignment = value.text();
                 // Prefer the short form `web.db.timeout` to `web.depends_on.db.timeout`. Use it
                 // only if it applies this same setting. It may not if the dependency shares its
                 // name with a service field, such as `queue`.
-                if overrides::set(scenario, &short).ok()
-                    == with_settings(scenario, std::slice::from_ref(self))
-                {
+                let short = format!("{caller}.{callee}.{assignment}");
+                let intended = with_settings(scenario, std::slice::from_ref(self));
+                if overrides::set(scenario, &short).ok() == intended {
                     short
                 } else {
-                    format!("{caller}.depends_on.{callee}.{value}")
+                    format!("{caller}.depends_on.{callee}.{assignment}")
                 }
             }
         }
@@ -158,20 +192,22 @@ impl Setting {
 /// Returns a copy of a service graph with the settings applied, or `None` if it would be invalid.
 pub(super) fn with_settings(scenario: &Scenario, settings: &[Setting]) -> Option<Scenario> {
     let mut scenario = scenario.clone();
-    settings.iter().try_for_each(|setting| setting.apply(&mut scenario))?;
+    for setting in settings {
+        setting.apply(&mut scenario)?;
+    }
     scenario.check().is_ok().then_some(scenario)
 }
 
 /// Lists the dependencies that may receive a call more often in `changed` than in `original`.
 pub(super) fn repeated_calls(original: &ServiceGraph, changed: &ServiceGraph) -> Vec<Edge> {
-    let edges = original.parts.iter().enumerate().flat_map(|(caller, part)| {
-        (0..part.needs.len()).map(move |dependency_index| Edge { caller, dependency_index })
-    });
-    let repeats = |edge: &Edge| {
-        let [old, new] =
-            [original, changed].map(|it| it.parts[edge.caller].need(edge.dependency_index));
-        let retries_sooner = new.timeout < old.timeout || new.retry_on != old.retry_on;
-        new.tries > old.tries || new.hedge != old.hedge || new.tries > 1 && retries_sooner
-    };
-    edges.filter(repeats).collect()
+    Edge::all(original)
+        .filter(|edge| may_call_more_often(edge.spec_in(original), edge.spec_in(changed)))
+        .collect()
+}
+
+/// Returns whether the new settings allow more attempts, change the hedging, or may retry a call
+/// that the old settings would have waited for or given up on.
+fn may_call_more_often(old: &NeedSpec, new: &NeedSpec) -> bool {
+    let retries_sooner = new.timeout < old.timeout || new.retry_on != old.retry_on;
+    new.tries > old.tries || new.hedge != old.hedge || (new.tries > 1 && retries_sooner)
 }

@@ -1,4 +1,8 @@
 //! Scores the harm that a fault or a candidate fix does to users, compared with the healthy system.
+//!
+//! Each function compares the service levels of two runs, group by group. A *group* is all
+//! requests, those of one type, or those from one traffic source, and `healthy` is the run without
+//! a fault. Bad requests count only in excess of the healthy run's rate.
 
 use crate::lab::service_levels::{GroupServiceLevel, ServiceLevels, Stats};
 use crate::sim::Span;
@@ -23,26 +27,34 @@ pub(super) struct Harm {
 }
 
 impl Harm {
-    /// Returns whether the loss is greater by a tenth, plus about 1% of the requests.
+    /// Returns whether clearly more requests fail than under `other`: a tenth more, plus about 1%
+    /// of all requests.
     pub const fn loses_more_than(self, other: Harm) -> bool {
-        self.failed_score > other.failed_score * 11 / 10 + 20
+        // A failure rate of 1% in every group scores 10 overall, plus 10 for the worst group.
+        const ONE_PERCENT_SCORE: u64 = 20;
+        self.failed_score > other.failed_score * 11 / 10 + ONE_PERCENT_SCORE
     }
 
     pub fn of(faulty: &ServiceLevels, healthy: &ServiceLevels) -> Harm {
-        let pairs = || faulty.levels.iter().zip(&healthy.levels);
-        let score = |count: fn(&Stats) -> u64| {
-            let shares: Vec<f64> =
-                pairs().map(|(it, usual)| excess_fraction(it, usual, count)).collect();
-            libm::round(1e3 * (shares[0] + shares.iter().copied().fold(0.0, f64::max))) as u64
-        };
-        let rises = pairs().filter_map(|(it, usual)| Some(it.during.p99? - usual.whole_run.p99?));
+        let p99_increases = std::iter::zip(&faulty.levels, &healthy.levels)
+            .filter_map(|(level, baseline)| Some(level.during.p99? - baseline.whole_run.p99?));
         Harm {
-            failed_score: score(Stats::failed),
-            harmed_queues: faulty.queues.iter().filter(|it| it.is_harmed()).count(),
-            partial_score: score(|stats| stats.partial),
-            p99_increase: rises.max().unwrap_or_default(),
+            failed_score: score(faulty, healthy, Stats::failed),
+            harmed_queues: faulty.queues.iter().filter(|queue| queue.is_harmed()).count(),
+            partial_score: score(faulty, healthy, |stats| stats.partial),
+            p99_increase: p99_increases.max().unwrap_or_default(),
         }
     }
+}
+
+/// Returns the overall rate of bad requests plus their rate in the worst group, in thousandths.
+/// `count` defines what is bad, such as failed.
+fn score(faulty: &ServiceLevels, healthy: &ServiceLevels, count: fn(&Stats) -> u64) -> u64 {
+    let overall = excess_fraction(faulty.overall(), healthy.overall(), count);
+    let worst = std::iter::zip(&faulty.levels, &healthy.levels)
+        .map(|(level, baseline)| excess_fraction(level, baseline, count))
+        .fold(0.0, f64::max);
+    libm::round(1e3 * (overall + worst)) as u64
 }
 
 /// Returns how many extra bad requests the fault caused, as a fraction of the requests made during
@@ -57,10 +69,10 @@ fn excess_fraction(
     (excess(&faulty.during) + excess(&faulty.after)) / faulty.during.requests.max(1) as f64
 }
 
-/// Returns how many more bad requests `stats` has than the rate in `usual` predicts, or 0 if chance
-/// can explain the difference. `count` defines what is bad, such as failed.
-fn excess_bad_requests(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
-    let expected = (count(usual) * stats.requests) as f64 / usual.requests.max(1) as f64;
+/// Returns how many more bad requests `stats` has than the rate in `healthy` predicts, or 0 if
+/// chance can explain the difference. `count` defines what is bad, such as failed.
+fn excess_bad_requests(stats: &Stats, healthy: &Stats, count: fn(&Stats) -> u64) -> f64 {
+    let expected = (count(healthy) * stats.requests) as f64 / healthy.requests.max(1) as f64;
     let excess = count(stats) as f64 - expected;
     // Ignore an excess that chance can explain: up to three standard deviations. The count is
     // modelled as Poisson, so its standard deviation is `sqrt(expected)`.
@@ -77,10 +89,16 @@ pub(super) fn loses_requests(faulty: &GroupServiceLevel, healthy: &GroupServiceL
 /// source. Worse means that over 0.1% more requests fail or get partial responses, or that the
 /// median latency more than doubles.
 pub(super) fn is_regression(changed: &ServiceLevels, healthy: &ServiceLevels) -> bool {
-    changed.levels.iter().zip(&healthy.levels).any(|(changed, healthy)| {
-        let (now, before) = (&changed.whole_run, &healthy.whole_run);
-        let rises = |count| excess_bad_requests(now, before, count) > now.requests as f64 / 1_000.0;
-        let is_slower = now.p50.zip(before.p50).is_some_and(|(now, before)| now > before + before);
-        rises(Stats::failed) || rises(|stats| stats.partial) || is_slower
-    })
+    std::iter::zip(&changed.levels, &healthy.levels)
+        .any(|(level, baseline)| is_worse(&level.whole_run, &baseline.whole_run))
+}
+
+fn is_worse(changed: &Stats, healthy: &Stats) -> bool {
+    let tolerance = changed.requests as f64 / 1_000.0;
+    let has_more = |count| excess_bad_requests(changed, healthy, count) > tolerance;
+    let is_slower = match (changed.p50, healthy.p50) {
+        (Some(median), Some(healthy_median)) => median > healthy_median + healthy_median,
+        _ => false,
+    };
+    has_more(Stats::failed) || has_more(|stats| stats.partial) || is_slower
 }

@@ -1,8 +1,22 @@
 //! The audit of a service graph: every single fault on every service, ranked by harm to users, and
 //! for each the smallest change that meets the SLO.
 //!
-//! [`Audit::new`] measures the healthy system, [`Audit::rank`] runs the faults, and
-//! [`Audit::find_fixes`] searches for changes. The results do not depend on the number of threads.
+//! [`Audit::new`] measures the healthy system (the *baseline*), [`Audit::rank`] runs the faults,
+//! and [`Audit::find_fixes`] searches for changes. The results do not depend on the number of
+//! threads.
+//!
+//! A *group* is a set of requests with its own service level: all requests, those of one type, or
+//! those from one traffic source. A fault *spreads* if it makes a group fail that does not need the
+//! faulty service.
+//!
+//! Each fault gives one `FaultResult`, a *row* of the report. A row that misses the SLO can get up
+//! to three fixes:
+//!
+//! - The main fix meets the whole SLO. It is *technical* unless it makes a dependency optional.
+//! - The replica fix adds a second instance to a service that has only one.
+//! - The *containment* protects only the groups to which the fault spreads.
+//!
+//! The cost of an audit is counted in simulator events, and all limits on it are in that unit.
 
 mod configured_request_rates;
 mod default_slos;
@@ -24,6 +38,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use fault_timing::{DURATION_MAX, Schedule};
 pub(crate) use faults_to_inject::{Fault, FaultKind, Severity};
+use fix_search::Search;
 pub(crate) use fix_search::{Fix, SEEDS, SearchResult};
 pub(crate) use fix_settings::{Edge, Setting};
 use harm_score::{Harm, loses_requests};
@@ -35,12 +50,12 @@ use super::harness::trials::parallel_map;
 use crate::lab::Scenario;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::PlannedFault;
+use crate::lab::scenario::slo::Slo;
 use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, REQUESTS_MIN, RequestGroup, ServiceLevels,
 };
 use crate::protocols::mesh::ServiceGraph;
 use crate::protocols::mesh::config_value_types::Named;
-use crate::sim::collections::Sort;
 use crate::sim::{Span, TraceLevel};
 
 /// Maximum simulated duration of the pilot run, a short run that measures the number of events per
@@ -74,13 +89,14 @@ pub(crate) struct Audit {
     /// The audited scenario, with its own faults removed and its SLO and end time set for the
     /// audit.
     pub scenario: Scenario,
-    pub layout: ServiceGraph,
+    pub service_graph: ServiceGraph,
     pub seed: u64,
     pub schedule: Schedule,
     pub has_default_slo: bool,
     pub baseline: ServiceLevels,
     /// The objectives that the graph misses even without a fault.
     pub baseline_misses: Vec<ObjectiveResult>,
+    /// The objectives for which the run without a fault has too few requests to evaluate them.
     pub baseline_unjudged: Vec<ObjectiveResult>,
     /// The number of events in the run without a fault.
     pub baseline_events: u64,
@@ -96,6 +112,7 @@ pub(crate) struct FaultResult {
     /// The service level of each request kind and traffic source, if there are several.
     pub groups: Vec<GroupServiceLevel>,
     pub missed_objectives: Vec<ObjectiveResult>,
+    /// The objectives for which there were too few requests to evaluate them.
     pub unjudged_objectives: Vec<ObjectiveResult>,
     /// The groups of requests that fail although they do not need the faulty service.
     pub spreads_to: Vec<String>,
@@ -116,7 +133,14 @@ pub(crate) struct FaultResult {
     harm: Harm,
 }
 
-/// The outcome of an audit or of one of its rows, from best to worst.
+/// The result of the searches for one fault's fix.
+struct FixSearches {
+    result: SearchResult,
+    replica_fix: Option<Fix>,
+    events: u64,
+}
+
+/// The outcome of an audit or of one of its faults, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Verdict {
@@ -126,6 +150,8 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
+    /// `is_judged` tells whether the run had enough requests to evaluate every objective. A missed
+    /// objective counts either way.
     const fn of(missed: &[ObjectiveResult], is_judged: bool) -> Verdict {
         match missed {
             [] if is_judged => Verdict::Met,
@@ -137,30 +163,35 @@ impl Verdict {
 
 impl FaultResult {
     pub fn verdict(&self) -> Verdict {
-        Verdict::of(
-            &self.missed_objectives,
-            self.unjudged_objectives.is_empty()
-                && !self.is_cut_short
-                && self.overall.during.requests >= REQUESTS_MIN,
-        )
+        let is_judged = self.unjudged_objectives.is_empty()
+            && !self.is_cut_short
+            && self.overall.during.requests >= REQUESTS_MIN;
+        Verdict::of(&self.missed_objectives, is_judged)
     }
 
     pub fn is_met(&self) -> bool {
         self.verdict() == Verdict::Met
     }
 
+    /// Iterates over the fixes that were found: the main one, the containment and the replica fix.
     pub fn fixes(&self) -> impl Iterator<Item = &Fix> {
-        self.search
-            .iter()
-            .filter_map(SearchResult::fix)
-            .chain(&self.containment)
-            .chain(&self.replica_fix)
+        let main = self.search.as_ref().and_then(SearchResult::fix);
+        [main, self.containment.as_ref(), self.replica_fix.as_ref()].into_iter().flatten()
     }
 
     fn fixes_mut(&mut self) -> impl Iterator<Item = &mut Fix> {
-        let found =
-            if let Some(SearchResult::Found(fix)) = &mut self.search { Some(fix) } else { None };
-        found.into_iter().chain(&mut self.containment).chain(&mut self.replica_fix)
+        let main = match &mut self.search {
+            Some(SearchResult::Found(fix)) => Some(fix),
+            _ => None,
+        };
+        [main, self.containment.as_mut(), self.replica_fix.as_mut()].into_iter().flatten()
+    }
+
+    /// Returns whether the fault spreads, and the search found either no fix or only one that makes
+    /// a dependency optional.
+    fn needs_containment(&self) -> bool {
+        !self.spreads_to.is_empty()
+            && self.search.as_ref().is_some_and(|search| !search.has_technical_fix())
     }
 }
 
@@ -173,42 +204,45 @@ impl Audit {
         duration: Option<Span>,
     ) -> Result<Audit, AuditError> {
         let layout = original.service_graph().ok_or(AuditError::NotServiceGraph)?;
-        configured_request_rates::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
+        if configured_request_rates::streams(&layout).next().is_none() {
+            return Err(AuditError::NoTraffic);
+        }
+
+        // Keep the graph, but drop the faults and expectations that the scenario file declares.
         let mut scenario =
             Scenario { faults: Vec::new(), expect: Vec::new(), cell: None, ..original.clone() };
-        let mut pilot = Simulation::new(&scenario, seed, TraceLevel::Milestones);
-        pilot.advance(PILOT_TIME, PILOT_EVENTS_MAX, |_| ());
-        let schedule = Schedule::new(&scenario, &layout, duration, pilot.events_per_second());
+        let events_per_second = measure_event_rate(&scenario, seed);
+        let schedule = Schedule::new(&scenario, &layout, duration, events_per_second);
         scenario.until = schedule.run_length();
         scenario.switches.retain(|switch| switch.at <= schedule.run_length());
 
-        let estimate = schedule.estimated_events(pilot.events_per_second());
-        let mut run = Simulation::new(&scenario, seed, TraceLevel::Everything);
-        let mut timer = CallTimer::default();
-        if estimate > MOVES_MAX
-            || schedule.settling > Span::ZERO && !run.advance(schedule.settling, MOVES_MAX, |_| ())
-            || !run.advance(scenario.until, MOVES_MAX, |record| timer.observe(&layout, record))
-        {
-            return Err(AuditError::RunTooLong(estimate.max(run.events())));
+        let estimated_events = schedule.estimated_events(events_per_second);
+        if estimated_events > MOVES_MAX {
+            return Err(AuditError::RunTooLong(estimated_events));
         }
-        let (baseline, has_default_slo) = (run.levels(schedule.settling), scenario.slo.is_empty());
+        // Run the baseline with a full trace, from which the latency of each call is measured.
+        let mut run = Simulation::new(&scenario, seed, TraceLevel::Everything);
+        let Some(latencies) = run_and_time_calls(&mut run, &layout, &schedule) else {
+            return Err(AuditError::RunTooLong(estimated_events.max(run.events())));
+        };
+        let baseline = run.levels(schedule.settling);
+
+        let has_default_slo = scenario.slo.is_empty();
         if has_default_slo {
             scenario.slo = default_slos::default_slo(&layout, &baseline, schedule.duration);
         }
         default_slos::add_queues(&mut scenario.slo, &layout, &baseline);
-        let baseline_unjudged = default_slos::unjudged_objectives(&baseline, &scenario.slo);
-        let baseline_misses = default_slos::missed_objectives(&baseline, &scenario.slo);
-        let (baseline_events, latencies) = (run.events(), timer.finish());
+
         Ok(Audit {
+            baseline_unjudged: default_slos::unjudged_objectives(&baseline, &scenario.slo),
+            baseline_misses: default_slos::missed_objectives(&baseline, &scenario.slo),
+            baseline_events: run.events(),
             scenario,
-            layout,
+            service_graph: layout,
             seed,
             schedule,
             has_default_slo,
             baseline,
-            baseline_misses,
-            baseline_unjudged,
-            baseline_events,
             latencies,
         })
     }
@@ -218,9 +252,9 @@ impl Audit {
     pub fn verdict(&self, rows: &[FaultResult]) -> Verdict {
         let has_objectives =
             |name: &&str| self.has_default_slo || self.scenario.slo.get(name).is_some();
-        let omits_group = self.rare_groups().iter().any(has_objectives);
-        let healthy =
-            Verdict::of(&self.baseline_misses, self.baseline_unjudged.is_empty() && !omits_group);
+        let has_rare_group = self.rare_groups().iter().any(has_objectives);
+        let is_judged = self.baseline_unjudged.is_empty() && !has_rare_group;
+        let healthy = Verdict::of(&self.baseline_misses, is_judged);
         rows.iter().map(FaultResult::verdict).fold(healthy, Verdict::max)
     }
 
@@ -228,10 +262,10 @@ impl Audit {
     /// against an objective: they make fewer than `REQUESTS_MIN` requests during a fault.
     pub fn rare_groups(&self) -> Vec<&str> {
         let is_rare = |group: RequestGroup| {
-            let time = configured_request_rates::time_for(&self.layout, group, REQUESTS_MIN);
+            let time = configured_request_rates::time_for(&self.service_graph, group, REQUESTS_MIN);
             time.is_some_and(|time| time > self.schedule.duration)
         };
-        let groups = RequestGroup::list(&self.layout).into_iter();
+        let groups = RequestGroup::list(&self.service_graph).into_iter();
         groups.filter(|(group, _)| is_rare(*group)).map(|(_, name)| name).collect()
     }
 
@@ -239,11 +273,16 @@ impl Audit {
     /// audit's fault window.
     pub fn with_fault(&self, graph: &Scenario, fault: Fault) -> Scenario {
         let layout = graph.service_graph().expect("only service graphs are audited");
-        let (id, service) = (fault.kind.id(), &layout.parts[fault.service].name);
-        let (at, until) = (self.schedule.start, Some(self.schedule.fault_end()));
-        let faults =
-            vec![PlannedFault { id: id.to_owned(), at, until, fault: fault.spec(&layout) }];
-        Scenario { title: format!("Audit of {service}: {id}"), faults, ..graph.clone() }
+        let service = &layout.parts[fault.service].name;
+        let id = fault.kind.id();
+        let planned = PlannedFault {
+            id: id.to_owned(),
+            at: self.schedule.start,
+            until: Some(self.schedule.fault_end()),
+            fault: fault.spec(&layout),
+        };
+        let title = format!("Audit of {service}: {id}");
+        Scenario { title, faults: vec![planned], ..graph.clone() }
     }
 
     /// Runs each fault, and returns the results: first those that spread, then by harm.
@@ -255,33 +294,40 @@ impl Audit {
         let mut rows = parallel_map(faults.len(), threads, |index| {
             self.run_fault(&self.scenario, faults[index])
         });
-        rows.order_by_key(|row| (row.spreads_to.is_empty(), Reverse(row.harm)));
+        rows.sort_by_key(|row| (row.spreads_to.is_empty(), Reverse(row.harm)));
         Ok(rows)
     }
 
+    /// Runs `graph` with one fault, and compares the result with the baseline. Searches for no fix.
     fn run_fault(&self, graph: &Scenario, fault: Fault) -> FaultResult {
         let scenario = self.with_fault(graph, fault);
         let mut run = Simulation::new(&scenario, self.seed, TraceLevel::Milestones);
-        let is_finished = run.advance(scenario.until, MOVES_MAX, |_| ());
+        let is_finished = run.advance_to(scenario.until);
         let levels = run.levels(Span::ZERO);
-        let pairs = levels.levels.iter().zip(&self.baseline.levels);
-        let losers = pairs.filter(|(level, healthy)| loses_requests(level, healthy));
-        let barriers = |level: &GroupServiceLevel| {
-            find_optional_edges::optional_edges_to(&self.layout, level.group, fault.service)
+
+        // If a group fails although it does not need the faulty service, the fault has spread to
+        // it. Any optional dependency between the two has then failed to contain the fault.
+        let failing_groups = self.failing_groups(&levels);
+        let failed_optional = failing_groups.iter().flat_map(|group| {
+            find_optional_edges::optional_edges_to(&self.service_graph, *group, fault.service)
+        });
+        let is_collateral_damage = |group: RequestGroup| {
+            failing_groups.contains(&group)
+                && !find_optional_edges::needs_service(&self.service_graph, group, fault.service)
         };
-        let is_bystander = |level: &&GroupServiceLevel| {
-            !find_optional_edges::needs_service(&self.layout, level.group, fault.service)
-                && losers.clone().any(|(loser, _)| loser.group == level.group)
-        };
-        let groups = std::iter::once(levels.overall()).chain(levels.breakdown());
+        let spreads_to = std::iter::once(levels.overall())
+            .chain(levels.breakdown())
+            .filter(|level| is_collateral_damage(level.group))
+            .map(|level| level.name.clone());
+
         FaultResult {
             fault,
-            spreads_to: groups.filter(is_bystander).map(|it| it.name.clone()).collect(),
+            spreads_to: spreads_to.collect(),
             unjudged_objectives: default_slos::unjudged_objectives(&levels, &scenario.slo),
             overall: levels.overall().clone(),
             groups: levels.breakdown().cloned().collect(),
             missed_objectives: default_slos::missed_objectives(&levels, &scenario.slo),
-            failed_optional: losers.flat_map(|(level, _)| barriers(level)).collect(),
+            failed_optional: failed_optional.collect(),
             is_cut_short: !is_finished,
             search: None,
             replica_fix: None,
@@ -289,6 +335,14 @@ impl Audit {
             events: run.events(),
             harm: Harm::of(&levels, &self.baseline),
         }
+    }
+
+    /// Lists the groups in which significantly more requests failed than in the baseline.
+    fn failing_groups(&self, faulty: &ServiceLevels) -> Vec<RequestGroup> {
+        std::iter::zip(&faulty.levels, &self.baseline.levels)
+            .filter(|(level, healthy)| loses_requests(level, healthy))
+            .map(|(level, _)| level.group)
+            .collect()
     }
 
     /// Searches for a fix for each fault that makes the graph miss its SLO. Does nothing if the SLO
@@ -299,58 +353,104 @@ impl Audit {
         side_effects::record(self, rows, threads);
     }
 
-    /// Where a fault spreads and has no fix short of `optional`, tries to protect the other requests.
-    fn search_containment(&self, rows: &mut [FaultResult], threads: usize) {
-        let is_open = |row: &&mut FaultResult| {
-            let is_unfixed = |it: &SearchResult| it.fix().is_none_or(Fix::is_product_decision);
-            !row.spreads_to.is_empty() && row.search.as_ref().is_some_and(is_unfixed)
-        };
-        let rows: Vec<&mut FaultResult> = rows.iter_mut().filter(is_open).collect();
-        let events_max = SEARCH_EVENTS_MAX.min(ALL_SEARCH_EVENTS_MAX / rows.len().max(1) as u64);
-        let defaults = default_slos::default_slo(&self.layout, &self.baseline, DURATION_MAX);
+    fn search_fixes(&self, rows: &mut [FaultResult], threads: usize) {
+        if !self.baseline_misses.is_empty() {
+            return;
+        }
+        let rows: Vec<&mut FaultResult> =
+            rows.iter_mut().filter(|row| !row.missed_objectives.is_empty()).collect();
+        let events_max = events_per_search(rows.len());
         let results = parallel_map(rows.len(), threads, |index| {
-            let entry = |name: &String| {
-                Some((name.clone(), self.scenario.slo.get(name).or(defaults.get(name))?.clone()))
-            };
-            let slo: Option<Vec<_>> = rows[index].spreads_to.iter().map(entry).collect();
-            slo.map_or((None, 0), |slo| {
-                fix_search::contain(self, rows[index].fault, &Named(slo), events_max)
-            })
+            self.search_fixes_for(rows[index].fault, events_max)
         });
-        for (row, (fix, events)) in rows.into_iter().zip(results) {
-            row.containment = fix;
-            row.events += events;
+        for (row, searches) in rows.into_iter().zip(results) {
+            row.search = Some(searches.result);
+            row.replica_fix = searches.replica_fix;
+            row.events += searches.events;
         }
     }
 
-    fn search_fixes(&self, rows: &mut [FaultResult], threads: usize) {
-        let is_fixable = |row: &&mut FaultResult| {
-            self.baseline_misses.is_empty() && !row.missed_objectives.is_empty()
-        };
-        let rows: Vec<&mut FaultResult> = rows.iter_mut().filter(is_fixable).collect();
-        let events_max = SEARCH_EVENTS_MAX.min(ALL_SEARCH_EVENTS_MAX / rows.len().max(1) as u64);
-        let results = parallel_map(rows.len(), threads, |index| {
-            let fault = rows[index].fault;
-            let (found, events) = fix_search::search(self, fault, events_max);
-            // A hang of a single-instance service is equivalent to losing that instance. If the
-            // search found no fix, or only one that makes a dependency optional, also search for a
-            // fix that adds a replica.
-            let is_single_point = fault.kind == FaultKind::Hang
-                && self.layout.parts[fault.service].min_instances == 1
-                && found.fix().is_none_or(Fix::is_product_decision);
-            if !is_single_point {
-                return (found, None, events);
-            }
-            let loss = Fault { kind: FaultKind::ReplicaLoss, ..fault };
-            let (replicated, more) =
-                fix_search::search(self, loss, events_max.saturating_sub(events));
-            (found, replicated.fix().cloned(), events + more)
-        });
-        for (row, (search, replica_fix, events)) in rows.into_iter().zip(results) {
-            (row.search, row.replica_fix) = (Some(search), replica_fix);
-            row.events += events;
+    fn search_fixes_for(&self, fault: Fault, events_max: u64) -> FixSearches {
+        let Search { result, events } = fix_search::search(self, fault, events_max);
+
+        // A hang of a single-instance service is equivalent to losing that instance. If the search
+        // found no fix, or only one that makes a dependency optional, also search for a fix that
+        // adds a replica.
+        let hangs_only_instance = fault.kind == FaultKind::Hang
+            && self.service_graph.parts[fault.service].min_instances == 1;
+        if !hangs_only_instance || result.has_technical_fix() {
+            return FixSearches { result, replica_fix: None, events };
+        }
+        let loss = Fault { kind: FaultKind::ReplicaLoss, ..fault };
+        let replica_search = fix_search::search(self, loss, events_max.saturating_sub(events));
+        FixSearches {
+            result,
+            replica_fix: replica_search.result.fix().cloned(),
+            events: events + replica_search.events,
         }
     }
+
+    /// For each fault that needs containment, searches for a change that protects the groups to
+    /// which it spreads.
+    fn search_containment(&self, rows: &mut [FaultResult], threads: usize) {
+        let rows: Vec<&mut FaultResult> =
+            rows.iter_mut().filter(|row| row.needs_containment()).collect();
+        let events_max = events_per_search(rows.len());
+        // The fault may spread to a group that has no objectives. Prepare defaults for the longest
+        // possible fault, so that they cover rare groups too.
+        let defaults = default_slos::default_slo(&self.service_graph, &self.baseline, DURATION_MAX);
+        let searches = parallel_map(rows.len(), threads, |index| {
+            let row = &rows[index];
+            let slo = self.slo_of_groups(&row.spreads_to, &defaults)?;
+            Some(fix_search::contain(self, row.fault, &slo, events_max))
+        });
+        for (row, search) in rows.into_iter().zip(searches) {
+            row.containment = search.as_ref().and_then(|search| search.result.fix()).cloned();
+            row.events += search.map_or(0, |search| search.events);
+        }
+    }
+
+    /// Returns an SLO for just the named groups, with objectives from the scenario or else from
+    /// `defaults`. Returns `None` if a group is in neither.
+    fn slo_of_groups(&self, names: &[String], defaults: &Slo) -> Option<Slo> {
+        let mut entries = Vec::new();
+        for name in names {
+            let objectives = self.scenario.slo.get(name).or(defaults.get(name))?;
+            entries.push((name.clone(), objectives.clone()));
+        }
+        Some(Named(entries))
+    }
+}
+
+/// Performs the pilot run, and returns its number of events per simulated second.
+fn measure_event_rate(scenario: &Scenario, seed: u64) -> u64 {
+    let mut pilot = Simulation::new(scenario, seed, TraceLevel::Milestones);
+    pilot.advance(PILOT_TIME, PILOT_EVENTS_MAX, |_| ());
+    pilot.events_per_second()
+}
+
+/// Runs to the end of the schedule, and returns the latencies of the calls that were made after the
+/// autoscalers had settled. Returns `None` if the run has too many events.
+fn run_and_time_calls(
+    run: &mut Simulation,
+    layout: &ServiceGraph,
+    schedule: &Schedule,
+) -> Option<Latencies> {
+    if schedule.settling > Span::ZERO {
+        let has_settled = run.advance_to(schedule.settling);
+        if !has_settled {
+            return None;
+        }
+    }
+    let mut timer = CallTimer::default();
+    let is_finished =
+        run.advance(schedule.run_length(), MOVES_MAX, |record| timer.observe(layout, record));
+    is_finished.then(|| timer.finish())
+}
+
+/// Returns how many events each of `searches` searches may simulate.
+fn events_per_search(searches: usize) -> u64 {
+    SEARCH_EVENTS_MAX.min(ALL_SEARCH_EVENTS_MAX / searches.max(1) as u64)
 }
 
 /// Rounds up to a value that a person would choose: 1, 2, 3 or 5 times a power of ten milliseconds.

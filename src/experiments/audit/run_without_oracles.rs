@@ -1,15 +1,20 @@
 //! A simulation that records only service levels. It skips the oracles (property checkers), which
 //! would take much of the running time.
 
+use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::build_simulation;
 use crate::lab::service_levels::{Recorder, ServiceLevels};
 use crate::lab::{Driver, Scenario};
 use crate::sim::{Instant, Record, Span, TraceLevel, TraceSink};
 
+/// One run of a service graph. Advance it with `advance_to`, and read `levels` at any point.
 pub(super) struct Simulation {
+    /// Steps the simulator, and injects the scenario's faults when they are due.
     driver: Driver,
+    /// Buffers trace records until they are passed to `recorder`.
     sink: TraceSink,
     recorder: Recorder,
+    /// The time up to which the run has been simulated, which may be after its latest event.
     clock: Instant,
 }
 
@@ -24,20 +29,27 @@ impl Simulation {
         Simulation { driver, sink, recorder, clock: Instant::ZERO }
     }
 
-    /// Runs to the time `until`, or stops early at a total of `events_max` events. Returns whether
-    /// it reached `until`.
+    /// Runs to the time `until`, or stops early at the limit on events for a replayable run.
+    /// Returns whether it reached `until`.
+    pub fn advance_to(&mut self, until: Span) -> bool {
+        self.advance(until, MOVES_MAX, |_| ())
+    }
+
+    /// Like `advance_to`, but stops at a total of `events_max` events, and passes each trace record
+    /// to `observe`.
     pub fn advance(
         &mut self,
         until: Span,
         events_max: u64,
-        mut watch: impl FnMut(&Record),
+        mut observe: impl FnMut(&Record),
     ) -> bool {
         while self.events() < events_max {
             let has_moved = self.driver.advance_to_record(Instant(until.0), &mut self.sink);
             for record in self.sink.records.drain(..) {
                 self.recorder.observe(&record);
-                watch(&record);
+                observe(&record);
             }
+            // Nothing more is due by `until`.
             if !has_moved {
                 self.clock = Instant(until.0);
                 return true;
@@ -47,6 +59,7 @@ impl Simulation {
         false
     }
 
+    /// Returns the number of events simulated so far.
     pub fn events(&self) -> u64 {
         self.driver.position().moves
     }

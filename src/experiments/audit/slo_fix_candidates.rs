@@ -1,7 +1,18 @@
 //! The changes that may let a service graph meet its SLO despite a fault, smallest first.
 //!
+//! A *remedy* is a kind of change, such as retrying. It has one or more *variants*, such as 2 or 3
+//! attempts. A *recipe* is a list of remedies to apply together, and each combination of their
+//! variants is one candidate.
+//!
 //! A remedy is applied everywhere that it could matter, for example to all callers of the faulty
 //! service. The search then removes the settings that turn out to be unnecessary.
+//!
+//! An *edge* is the dependency of a caller on a callee. Three methods apply a remedy, each to a
+//! different part of the graph. If `db` is faulty in `users -> web -> api -> db`:
+//!
+//! - `set_on_callers` changes the edge `api -> db`.
+//! - `set_on_upstream_edges` changes all three edges.
+//! - `set_on_affected` changes the services `web`, `api` and `db`.
 
 use super::faults_to_inject::{Fault, FaultKind};
 use super::fix_settings::{CallValue, Edge, ServiceValue, Setting};
@@ -16,8 +27,12 @@ use crate::sim::{Rate, Span};
 /// A candidate fix: the settings that are changed together.
 pub(super) type Change = Vec<Setting>;
 
+/// The remedies that a candidate applies together.
+type Recipe = Vec<Remedy>;
+
 /// Lower bounds for the timeouts that a fix proposes. In production, scheduling delays and GC
-/// pauses would trigger shorter timeouts, but the audit does not simulate those.
+/// pauses would trigger shorter timeouts, but the audit does not simulate those. The tight bound is
+/// for timeouts and hedging delays that are derived from the p99 latency instead of the maximum.
 const TIMEOUT_MIN: Span = Span::millis(50);
 const TIGHT_TIMEOUT_MIN: Span = Span::millis(10);
 const RETRY_BUDGET: Rate = Rate::ppm(100_000);
@@ -89,68 +104,90 @@ impl Candidates<'_> {
     /// include a timeout and a retry. Fixes that make the dependency optional come last, because
     /// users then get partial responses.
     pub fn list(&self) -> Vec<Change> {
-        let is_loss = self.fault.kind == FaultKind::ReplicaLoss;
-        let is_single_instance = is_loss && self.service().min_instances == 1;
-        // If a service loses its only instance, no fix works without a second instance. Every
-        // candidate then includes `OneMoreReplica`, so leave it out of the remedies to combine.
-        let is_tried = |remedy: &Remedy| {
-            remedy.suits(self.fault.kind)
-                && !(is_single_instance && *remedy == Remedy::OneMoreReplica)
-        };
-        let remedies: Vec<Remedy> = Remedy::ALL.into_iter().filter(is_tried).collect();
-        let mut recipes: Vec<Vec<Remedy>> = remedies.iter().map(|it| vec![*it]).collect();
-        for (index, second) in remedies.iter().enumerate() {
-            recipes.extend(remedies[..index].iter().map(|first| vec![*first, *second]));
+        let mut recipes = self.recipes();
+        if self.loses_only_instance() {
+            let second_instance = self.variants(Remedy::OneMoreReplica).concat();
+            return self.alone_and_combined(second_instance, &recipes);
         }
-        if is_loss {
-            let failover = [Remedy::ShorterTimeout, Remedy::Retry];
-            let others = remedies.iter().filter(|it| !failover.contains(it));
-            recipes.extend(others.map(|third| [&failover[..], &[*third]].concat()));
-        }
-        if is_single_instance {
-            recipes.insert(0, Vec::new());
-            let second = self.variants(Remedy::OneMoreReplica).concat();
-            return self.combine(&second, &recipes);
-        }
+
         let mut changes = self.combine(&[], &recipes);
         changes.extend(self.suggested());
+
         let optional = self.make_optional();
         if !optional.is_empty() {
-            recipes.retain(|it| it.len() == 1 || it[0] == Remedy::ShorterTimeout && it.len() == 2);
-            recipes.insert(0, Vec::new());
-            changes.extend(self.combine(&optional, &recipes));
+            // Add only a single remedy, or a shorter timeout and one other remedy.
+            recipes.retain(|recipe| matches!(recipe[..], [_] | [Remedy::ShorterTimeout, _]));
+            changes.extend(self.alone_and_combined(optional, &recipes));
         }
         changes
     }
 
-    /// Lists the changes that `run` would try: those to known amplifiers anywhere, and those to the
-    /// faulty service and the calls to it.
-    fn suggested(&self) -> Vec<Change> {
-        let ProtocolSpec::Mesh(spec) = &self.scenario.protocol else { return Vec::new() };
-        let mut near = suggested_overrides::settings(self.scenario, &[]);
-        near.retain(|path| path.split('.').take(2).any(|name| name == self.service().name));
-        let all = resolve_service_graph::candidate_mitigations(spec).into_iter().chain(near);
-        all.map(|text| vec![Setting::Suggested(text)]).collect()
+    fn loses_only_instance(&self) -> bool {
+        self.fault.kind == FaultKind::ReplicaLoss && self.faulty_service().min_instances == 1
     }
 
-    /// Turns each recipe (a list of remedies) into candidate fixes. A remedy has several variants,
-    /// such as 2 or 3 attempts, and each combination of variants gives one candidate. Every
-    /// candidate also includes the settings in `base`.
-    fn combine(&self, base: &[Setting], recipes: &[Vec<Remedy>]) -> Vec<Change> {
-        let add = |changes: Vec<Change>, remedy: &Remedy| {
-            let variants = self.variants(*remedy);
-            let pairs = changes.iter().flat_map(|it| variants.iter().map(move |new| (it, new)));
-            pairs.map(|(change, new)| [&change[..], new].concat()).collect()
-        };
-        let is_consistent = |recipe: &&Vec<Remedy>| {
-            !matches!(
-                recipe[..],
-                [Remedy::ShorterTimeout, Remedy::LongerTimeout]
-                    | [.., Remedy::Retry, Remedy::FewerRetries]
-            )
-        };
-        let recipes = recipes.iter().filter(is_consistent);
-        recipes.flat_map(|recipe| recipe.iter().fold(vec![base.to_vec()], add)).collect()
+    /// Lists the recipes that suit the fault, shortest first.
+    fn recipes(&self) -> Vec<Recipe> {
+        let mut remedies: Vec<Remedy> =
+            Remedy::ALL.into_iter().filter(|remedy| remedy.suits(self.fault.kind)).collect();
+        // If a service loses its only instance, no fix works without a second instance. Every
+        // candidate then includes `OneMoreReplica`, so leave it out of the remedies to combine.
+        if self.loses_only_instance() {
+            remedies.retain(|remedy| *remedy != Remedy::OneMoreReplica);
+        }
+
+        let mut recipes: Vec<Recipe> = remedies.iter().map(|remedy| vec![*remedy]).collect();
+        // Add each pair of remedies once, in the order of `Remedy::ALL`.
+        for (index, second) in remedies.iter().enumerate() {
+            recipes.extend(remedies[..index].iter().map(|first| vec![*first, *second]));
+        }
+        // A lost instance does not refuse connections, so its callers must both time out and retry
+        // to reach another one. Also try each third remedy on top of that pair.
+        if self.fault.kind == FaultKind::ReplicaLoss {
+            for third in remedies {
+                if !matches!(third, Remedy::ShorterTimeout | Remedy::Retry) {
+                    recipes.push(vec![Remedy::ShorterTimeout, Remedy::Retry, third]);
+                }
+            }
+        }
+        recipes.retain(|recipe| !is_contradictory(recipe));
+        recipes
+    }
+
+    /// Lists the changes that `faultlab run` suggests after a failure: mitigations for settings
+    /// that amplify faults anywhere in the graph, and changes to the faulty service and the calls
+    /// to it.
+    fn suggested(&self) -> Vec<Change> {
+        let ProtocolSpec::Mesh(spec) = &self.scenario.protocol else { return Vec::new() };
+        // A setting starts with a service, or with a caller and its dependency: `web.db.pool`.
+        let mut nearby = suggested_overrides::settings(self.scenario, &[]);
+        nearby
+            .retain(|text| text.split('.').take(2).any(|name| name == self.faulty_service().name));
+
+        let mut texts = resolve_service_graph::candidate_mitigations(spec);
+        texts.extend(nearby);
+        texts.into_iter().map(|text| vec![Setting::Suggested(text)]).collect()
+    }
+
+    /// Lists `base` itself, and then `base` combined with each recipe.
+    fn alone_and_combined(&self, base: Change, recipes: &[Recipe]) -> Vec<Change> {
+        let mut changes = self.combine(&base, recipes);
+        changes.insert(0, base);
+        changes
+    }
+
+    /// Turns each recipe into candidate fixes, one for each combination of its remedies' variants.
+    /// Every candidate also includes the settings in `base`.
+    fn combine(&self, base: &[Setting], recipes: &[Recipe]) -> Vec<Change> {
+        let mut candidates = Vec::new();
+        for recipe in recipes {
+            let mut changes = vec![base.to_vec()];
+            for remedy in recipe {
+                changes = cross_product(&changes, &self.variants(*remedy));
+            }
+            candidates.extend(changes);
+        }
+        candidates
     }
 
     /// Lists the ways to apply a remedy, mildest first.
@@ -160,56 +197,31 @@ impl Candidates<'_> {
                 self.shorter_timeouts(|latency| double(latency.max).max(TIMEOUT_MIN)),
                 self.shorter_timeouts(|latency| double(latency.p99).max(TIGHT_TIMEOUT_MIN)),
             ],
-            Remedy::LongerTimeout => vec![self.longer_timeouts(1), self.longer_timeouts(5)],
+            Remedy::LongerTimeout => [1, 5].map(|calls| self.longer_timeouts(calls)).into(),
             Remedy::Retry => [2, 3, 4, 5].map(|attempts| self.retries(attempts)).into(),
-            Remedy::FewerRetries => vec![
-                self.set_on_upstream_edges(|need| {
-                    let is_unlimited = need.tries > 1 && need.budget.is_none();
-                    is_unlimited.then_some(CallValue::RetryBudget(RETRY_BUDGET))
-                }),
-                self.set_on_upstream_edges(|need| {
-                    (need.tries > 1).then_some(CallValue::Attempts(1))
-                }),
-            ],
-            Remedy::CircuitBreaker => vec![self.set_on_callers(|_, need| {
-                need.breaker.is_none().then_some(CallValue::CircuitBreaker)
-            })],
-            Remedy::Hedge => vec![self.set_on_callers(|edge, need| {
-                let delay = round_up(self.latency(edge)?.p99).max(TIGHT_TIMEOUT_MIN);
-                let is_allowed = !self.caller(edge).is_outside() && !need.hold_connection;
-                (is_allowed && need.hedge.is_none()).then_some(CallValue::Hedge(delay))
-            })],
-            Remedy::FasterHealthCheck => {
-                let check = &self.service().spec.check;
-                let is_slower = !check.is_absent() && check.every > CHECK_INTERVAL;
-                vec![self.set_on_service(
-                    is_slower.then_some(ServiceValue::CheckInterval(CHECK_INTERVAL)),
-                )]
-            }
+            Remedy::FewerRetries => vec![self.retry_budgets(), self.no_retries()],
+            Remedy::CircuitBreaker => vec![self.circuit_breakers()],
+            Remedy::Hedge => vec![self.hedged_calls()],
+            Remedy::FasterHealthCheck => vec![self.faster_health_check()],
             Remedy::ShallowCheck => vec![self.shallow_checks()],
-            Remedy::ShorterQueue => vec![self.set_on_affected(|part| {
-                (part.spec.queue > SHORT_QUEUE).then_some(ServiceValue::Queue(SHORT_QUEUE))
-            })],
+            Remedy::ShorterQueue => vec![self.shorter_queues()],
             Remedy::LargerPool => GROWTH_FACTORS.map(|factor| self.larger_pools(factor)).into(),
             Remedy::MoreWorkers => [2, 5].map(|factor| self.more_workers(factor)).into(),
-            Remedy::OneMoreReplica => {
-                let replicas = self.service().min_instances + 1;
-                vec![self.set_on_service(Some(ServiceValue::Replicas(replicas)))]
-            }
+            Remedy::OneMoreReplica => vec![self.one_more_replica()],
         };
         variants.retain(|change| !change.is_empty());
         variants.dedup();
         variants
     }
 
-    fn shorter_timeouts(&self, derive: impl Fn(Latency) -> Span) -> Change {
+    fn shorter_timeouts(&self, timeout_for: impl Fn(Latency) -> Span) -> Change {
         self.set_on_callers(|edge, dependency| {
             // Do not change the timeouts of end users, since operators do not control them. The
             // exception is a replica loss, where the users' load balancer can time out and retry on
             // another replica.
             let is_allowed =
                 !self.caller(edge).is_outside() || self.fault.kind == FaultKind::ReplicaLoss;
-            let timeout = derive(self.latency(edge)?);
+            let timeout = timeout_for(self.latency(edge)?);
             (is_allowed && timeout < dependency.timeout).then_some(CallValue::Timeout(timeout))
         })
     }
@@ -217,46 +229,98 @@ impl Candidates<'_> {
     /// Raises the timeouts of the calls that lead to the slowed service. Each timeout becomes long
     /// enough for that service to be called `calls` times in sequence.
     fn longer_timeouts(&self, calls: u64) -> Change {
-        let FaultKind::Slowdown(by) = self.fault.kind else { return Vec::new() };
-        let raise = |edge: Edge| {
-            let timeout = round_up(Span(by.0 * calls) + self.latency(edge)?.max);
-            let is_raised =
-                !self.caller(edge).is_outside() && timeout > self.dependency(edge).timeout;
-            is_raised.then_some(Setting::Call(edge, CallValue::Timeout(timeout)))
-        };
-        self.upstream_edges().filter_map(raise).collect()
+        let FaultKind::Slowdown(delay) = self.fault.kind else { return Vec::new() };
+        self.set_on_upstream_edges(|edge, dependency| {
+            let timeout = round_up(Span(delay.0 * calls) + self.latency(edge)?.max);
+            let is_allowed = !self.caller(edge).is_outside();
+            (is_allowed && timeout > dependency.timeout).then_some(CallValue::Timeout(timeout))
+        })
     }
 
+    /// Raises the direct callers' attempts to `attempts`, and lets them retry every kind of
+    /// failure.
     fn retries(&self, attempts: u16) -> Change {
         let mut change = self.set_on_callers(|_, dependency| {
             (dependency.tries < attempts).then_some(CallValue::Attempts(attempts))
         });
         change.extend(self.set_on_callers(|_, dependency| {
-            dependency.retry_on.as_ref().map(|_| CallValue::RetryAllFailures)
+            dependency.retry_on.is_some().then_some(CallValue::RetryAllFailures)
         }));
         change
     }
 
+    fn retry_budgets(&self) -> Change {
+        self.set_on_upstream_edges(|_, dependency| {
+            let is_unlimited = dependency.tries > 1 && dependency.budget.is_none();
+            is_unlimited.then_some(CallValue::RetryBudget(RETRY_BUDGET))
+        })
+    }
+
+    fn no_retries(&self) -> Change {
+        self.set_on_upstream_edges(|_, dependency| {
+            (dependency.tries > 1).then_some(CallValue::Attempts(1))
+        })
+    }
+
+    fn circuit_breakers(&self) -> Change {
+        self.set_on_callers(|_, dependency| {
+            dependency.breaker.is_none().then_some(CallValue::CircuitBreaker)
+        })
+    }
+
+    /// Makes the calling services send a duplicate call once the first has taken longer than the
+    /// healthy p99. Skips traffic sources, and calls that hold their connection as an open
+    /// transaction does.
+    fn hedged_calls(&self) -> Change {
+        self.set_on_callers(|edge, dependency| {
+            let delay = round_up(self.latency(edge)?.p99).max(TIGHT_TIMEOUT_MIN);
+            let is_allowed = !self.caller(edge).is_outside() && !dependency.hold_connection;
+            (is_allowed && dependency.hedge.is_none()).then_some(CallValue::Hedge(delay))
+        })
+    }
+
+    fn faster_health_check(&self) -> Change {
+        let check = &self.faulty_service().spec.check;
+        if check.is_absent() || check.every <= CHECK_INTERVAL {
+            return Vec::new();
+        }
+        vec![Setting::Service(self.fault.service, ServiceValue::CheckInterval(CHECK_INTERVAL))]
+    }
+
+    /// Stops health checks and liveness probes from testing a service's dependencies.
     fn shallow_checks(&self) -> Change {
-        let mut change = self.set_on_affected(|part| {
-            (!part.spec.check.dependencies().is_empty()).then_some(ServiceValue::ShallowCheck)
+        let mut change = self.set_on_affected(|service| {
+            (!service.spec.check.dependencies().is_empty()).then_some(ServiceValue::ShallowCheck)
         });
-        change.extend(self.set_on_affected(|part| {
-            let is_deep = !part.spec.liveness.as_ref()?.depends_on.is_empty();
+        change.extend(self.set_on_affected(|service| {
+            let is_deep = !service.spec.liveness.as_ref()?.depends_on.is_empty();
             is_deep.then_some(ServiceValue::ShallowLiveness)
         }));
         change
     }
 
+    fn shorter_queues(&self) -> Change {
+        self.set_on_affected(|service| {
+            (service.spec.queue > SHORT_QUEUE).then_some(ServiceValue::Queue(SHORT_QUEUE))
+        })
+    }
+
+    /// Multiplies the size of each connection pool that was configured to be smaller than the
+    /// default.
     fn larger_pools(&self, factor: u32) -> Change {
-        self.set_on_upstream_edges(|dependency| {
+        self.set_on_upstream_edges(|_, dependency| {
             (dependency.pool < NeedSpec::default().pool)
                 .then_some(CallValue::Pool(dependency.pool * factor))
         })
     }
 
     fn more_workers(&self, factor: u32) -> Change {
-        self.set_on_affected(|part| Some(ServiceValue::Workers(part.spec.workers * factor)))
+        self.set_on_affected(|service| Some(ServiceValue::Workers(service.spec.workers * factor)))
+    }
+
+    fn one_more_replica(&self) -> Change {
+        let replicas = self.faulty_service().min_instances + 1;
+        vec![Setting::Service(self.fault.service, ServiceValue::Replicas(replicas))]
     }
 
     /// Makes the faulty service an optional dependency of its callers. Skips a caller that depends
@@ -264,18 +328,22 @@ impl Candidates<'_> {
     fn make_optional(&self) -> Change {
         self.set_on_callers(|edge, dependency| {
             let caller = self.caller(edge);
-            let is_called = |place: usize| {
-                let mut kinds = (0..=self.layout.kinds.len() as u8).map(Kind);
-                kinds.any(|kind| !caller.times(place, kind).is_never())
-            };
-            let has_other =
-                (0..caller.needs.len()).any(|it| it != edge.dependency_index && is_called(it));
-            (has_other && !dependency.optional && !caller.is_outside())
+            let calls_another = (0..caller.needs.len())
+                .any(|index| index != edge.dependency_index && self.is_ever_called(caller, index));
+            (calls_another && !dependency.optional && !caller.is_outside())
                 .then_some(CallValue::Optional)
         })
     }
 
-    fn service(&self) -> &ResolvedService {
+    /// Returns whether a request of any type makes `caller` call this one of its dependencies.
+    fn is_ever_called(&self, caller: &ResolvedService, dependency_index: usize) -> bool {
+        // The range is inclusive because kind 0, the default request type, is not in
+        // `layout.kinds`.
+        let mut kinds = (0..=self.layout.kinds.len() as u8).map(Kind);
+        kinds.any(|kind| !caller.times(dependency_index, kind).is_never())
+    }
+
+    fn faulty_service(&self) -> &ResolvedService {
         &self.layout.parts[self.fault.service]
     }
 
@@ -288,13 +356,15 @@ impl Candidates<'_> {
     }
 
     fn dependency(&self, edge: Edge) -> &NeedSpec {
-        self.caller(edge).need(edge.dependency_index)
+        edge.spec_in(self.layout)
     }
 
+    /// Returns the edge's latency in the fault-free run, or `None` if no call on it was answered.
     fn latency(&self, edge: Edge) -> Option<Latency> {
         self.latencies.get(&(edge.caller, self.callee(edge))).copied()
     }
 
+    /// Returns whether `service` is the faulty service, or depends on it directly or indirectly.
     fn leads_to_fault(&self, service: usize) -> bool {
         service == self.fault.service || self.layout.parts[service].reaches[self.fault.service]
     }
@@ -302,29 +372,28 @@ impl Candidates<'_> {
     /// Iterates over the dependencies (caller-to-callee edges) that lead to the faulty service,
     /// directly or indirectly.
     fn upstream_edges(&self) -> impl Iterator<Item = Edge> {
-        let parts = self.layout.parts.iter().enumerate();
-        let edges =
-            parts.filter(|(_, part)| part.spec.repairs.is_none()).flat_map(|(caller, it)| {
-                (0..it.needs.len()).map(move |dependency_index| Edge { caller, dependency_index })
-            });
-        edges.filter(|edge| self.leads_to_fault(self.callee(*edge)))
+        Edge::all(self.layout).filter(|edge| {
+            !is_operator(self.caller(*edge)) && self.leads_to_fault(self.callee(*edge))
+        })
     }
 
-    fn set_on_upstream_edges(&self, value: impl Fn(&NeedSpec) -> Option<CallValue>) -> Change {
+    /// Applies `value` to each dependency that leads to the faulty service. `value` returns `None`
+    /// to leave one unchanged.
+    fn set_on_upstream_edges(
+        &self,
+        value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>,
+    ) -> Change {
         self.upstream_edges()
-            .filter_map(|edge| Some(Setting::Call(edge, value(self.dependency(edge))?)))
-            .collect()
-    }
-
-    fn set_on_callers(&self, value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>) -> Change {
-        let edges = self.upstream_edges().filter(|edge| self.callee(*edge) == self.fault.service);
-        edges
             .filter_map(|edge| Some(Setting::Call(edge, value(edge, self.dependency(edge))?)))
             .collect()
     }
 
-    fn set_on_service(&self, value: Option<ServiceValue>) -> Change {
-        value.map(|value| Setting::Service(self.fault.service, value)).into_iter().collect()
+    /// Like `set_on_upstream_edges`, but only for direct calls to the faulty service.
+    fn set_on_callers(&self, value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>) -> Change {
+        self.upstream_edges()
+            .filter(|edge| self.callee(*edge) == self.fault.service)
+            .filter_map(|edge| Some(Setting::Call(edge, value(edge, self.dependency(edge))?)))
+            .collect()
     }
 
     /// Applies `value` to each service whose load the fault may change: the faulty service, its
@@ -334,17 +403,50 @@ impl Candidates<'_> {
             .upstream_edges()
             .filter_map(|edge| self.dependency(edge).fallback.as_ref())
             .collect();
-        let is_affected = |(index, part): &(usize, &ResolvedService)| {
-            let is_near = self.leads_to_fault(*index)
-                || self.service().needs.contains(index)
-                || fallbacks.contains(&&part.name);
-            is_near && !part.is_outside() && part.spec.repairs.is_none()
-        };
-        let affected = self.layout.parts.iter().enumerate().filter(is_affected);
-        affected.filter_map(|(index, part)| Some(Setting::Service(index, value(part)?))).collect()
+
+        let mut change = Vec::new();
+        for (index, service) in self.layout.parts.iter().enumerate() {
+            if service.is_outside() || is_operator(service) {
+                continue;
+            }
+            let is_affected = self.leads_to_fault(index)
+                || self.faulty_service().needs.contains(&index)
+                || fallbacks.contains(&&service.name);
+            if is_affected && let Some(new_value) = value(service) {
+                change.push(Setting::Service(index, new_value));
+            }
+        }
+        change
     }
 }
 
+/// Returns whether a recipe has two remedies that undo each other.
+///
+/// The patterns rely on `recipes`, which puts each such pair last and in this order.
+fn is_contradictory(recipe: &[Remedy]) -> bool {
+    matches!(
+        recipe,
+        [Remedy::ShorterTimeout, Remedy::LongerTimeout] | [.., Remedy::Retry, Remedy::FewerRetries]
+    )
+}
+
+/// Joins each of `changes` with each of `additions`.
+fn cross_product(changes: &[Change], additions: &[Change]) -> Vec<Change> {
+    let mut joined = Vec::new();
+    for change in changes {
+        for addition in additions {
+            joined.push([change.as_slice(), addition].concat());
+        }
+    }
+    joined
+}
+
+/// Returns whether this entry of the service graph models human operators.
+fn is_operator(service: &ResolvedService) -> bool {
+    service.spec.repairs.is_some()
+}
+
+/// Returns twice the latency, rounded up to a round number.
 fn double(latency: Span) -> Span {
     round_up(latency + latency)
 }

@@ -15,8 +15,12 @@ fn audit(services: &str, rest: &str) -> Audit {
 }
 
 fn fault(audit: &Audit, service: &str, id: &str) -> Fault {
-    let is_it = |it: &Fault| audit.layout.parts[it.service].name == service && it.kind.id() == id;
-    Fault::all(&audit.layout, Severity::default()).into_iter().find(is_it).expect("it is listed")
+    let is_it =
+        |it: &Fault| audit.service_graph.parts[it.service].name == service && it.kind.id() == id;
+    Fault::all(&audit.service_graph, Severity::default())
+        .into_iter()
+        .find(is_it)
+        .expect("it is listed")
 }
 
 fn searched(audit: &Audit, service: &str, id: &str) -> FaultResult {
@@ -106,7 +110,7 @@ fn a_required_only_instance_has_no_fix_but_can_be_replicated() {
     let row = searched(&audit, "db", "hang");
     assert!(matches!(row.search, Some(SearchResult::Exhausted)), "{:?}", row.search);
     assert!(text(&audit, row.replica_fix.as_ref()).starts_with("db.replicas=2, api.db."));
-    let (unfinished, _) = fix_search::search(&audit, row.fault, 1);
+    let unfinished = fix_search::search(&audit, row.fault, 1).result;
     assert!(matches!(unfinished, SearchResult::Unfinished));
 }
 
@@ -168,7 +172,7 @@ fn every_setting_reads_back_as_what_was_tried() {
         "queue": (replicas: 2, depends_on: {"cache": (retry_on: [Timeout])}),
         "cache": (),
     "#;
-    let Audit { scenario, layout, latencies, .. } = &audit(services, "");
+    let Audit { scenario, service_graph: layout, latencies, .. } = &audit(services, "");
     let mut settings: Vec<Setting> = Vec::new();
     for fault in Fault::all(layout, Severity::default()) {
         for setting in (Candidates { scenario, layout, latencies, fault }).list().concat() {

@@ -4,6 +4,7 @@ pub(crate) mod idle_client;
 pub mod parameter;
 pub mod parse_sweep_values;
 pub(crate) mod request_counts;
+pub(super) mod scenarios;
 pub mod statistics;
 pub mod table;
 pub(crate) mod trials;

@@ -1,10 +1,20 @@
 //! Experiment parameters: their types, bounds and parsing.
+//!
+//! An experiment declares a list of `Parameter`s, and the user overrides their defaults with
+//! settings such as `servers=5` or `timeout_ms=150..300;12..24`. `Settings::read` checks those, and
+//! the experiment then reads each value with the getter for its `Kind`. A getter panics if the name
+//! is undeclared or of another kind, since that is a bug in the experiment.
 
+use itertools::Itertools;
 use serde::ser::{Serialize, SerializeMap, Serializer};
+
+use crate::sim::Span;
 
 /// Maximum number of values in a list parameter. Each value produces one row of results, so the
 /// limit keeps a typo from starting hours of runs.
 pub const ROWS_MAX: usize = 32;
+/// Maximum length of a value of `Kind::Name`.
+const NAME_LENGTH_MAX: usize = 40;
 
 /// A configurable parameter of an experiment.
 #[derive(Debug)]
@@ -72,6 +82,17 @@ enum Value {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings(Vec<(&'static str, Value)>);
 
+impl Parameter {
+    /// Returns whether `name` is the parameter's declared name or its displayed one.
+    fn is_named(&self, name: &str) -> bool {
+        self.name == name || parameter_title(self.name) == name
+    }
+
+    fn default_value(&self) -> Value {
+        self.kind.read(self.default).expect("a default is within its own bounds")
+    }
+}
+
 impl Kind {
     /// Describes the accepted values.
     pub fn expected(self) -> String {
@@ -101,11 +122,7 @@ impl Kind {
     fn read(self, text: &str) -> Option<Value> {
         match self {
             Kind::Whole(least, most) => parse_integer(text, (least, most)).map(Value::Integer),
-            Kind::Name => {
-                let plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
-                let fits = !text.is_empty() && text.len() <= 40 && text.chars().all(plain);
-                fits.then(|| Value::Name(text.to_owned()))
-            }
+            Kind::Name => is_valid_name(text).then(|| Value::Name(text.to_owned())),
             Kind::WordOr(word, ..) if text == word => Some(Value::Keyword(word)),
             Kind::Number(least, most) | Kind::WordOr(_, least, most) => {
                 parse_number(text, (least, most)).map(Value::Number)
@@ -114,50 +131,60 @@ impl Kind {
                 parse_range(text, (least, most)).map(|range| Value::Ranges(vec![range]))
             }
             Kind::Ranges(least, most) => {
-                let range = |text: &str| parse_range(text, (least, most)).map(|range| vec![range]);
-                parse_list(text, range).map(Value::Ranges)
+                parse_list(text, |item| Some(vec![parse_range(item, (least, most))?]))
+                    .map(Value::Ranges)
             }
             Kind::Numbers(least, most) => {
-                let number =
-                    |text: &str| parse_number(text, (least, most)).map(|number| vec![number]);
-                parse_list(text, number).map(Value::Numbers)
+                parse_list(text, |item| Some(vec![parse_number(item, (least, most))?]))
+                    .map(Value::Numbers)
             }
             Kind::Wholes(least, most) => {
-                parse_list(text, |text| parse_integers(text, (least, most))).map(Value::Integers)
+                parse_list(text, |item| parse_integers(item, (least, most))).map(Value::Integers)
             }
         }
     }
 }
 
-/// Parses a list separated by semicolons. Returns `None` if an item is invalid or there are too
-/// many rows.
-fn parse_list<T>(text: &str, read: impl Fn(&str) -> Option<Vec<T>>) -> Option<Vec<T>> {
-    let parts: Vec<Vec<T>> =
-        text.split(';').map(|part| read(part.trim())).collect::<Option<_>>()?;
-    let all: Vec<T> = parts.into_iter().flatten().collect();
-    (all.len() <= ROWS_MAX).then_some(all)
+fn is_valid_name(text: &str) -> bool {
+    (1..=NAME_LENGTH_MAX).contains(&text.len())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
+}
+
+/// Parses a list separated by semicolons, in which an item may expand to several values. Returns
+/// `None` if an item is invalid or there are too many values.
+fn parse_list<T>(text: &str, parse_item: impl Fn(&str) -> Option<Vec<T>>) -> Option<Vec<T>> {
+    let mut values = Vec::new();
+    for item in text.split(';') {
+        values.extend(parse_item(item.trim())?);
+    }
+    (values.len() <= ROWS_MAX).then_some(values)
 }
 
 /// Parses an integer within the bounds. Accepts only digits.
 fn parse_integer(text: &str, (least, most): (u64, u64)) -> Option<u64> {
-    let digits = text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|whole| digits && (least..=most).contains(whole))
+    if !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    text.parse().ok().filter(|integer| (least..=most).contains(integer))
 }
 
 /// Parses an integer, or expands a range `a..b`.
 fn parse_integers(text: &str, bounds: (u64, u64)) -> Option<Vec<u64>> {
-    let (low, high) = split_range(text);
-    let (low, high) = (parse_integer(low, bounds)?, parse_integer(high, bounds)?);
+    let (low_text, high_text) = split_range(text);
+    let low = parse_integer(low_text, bounds)?;
+    let high = parse_integer(high_text, bounds)?;
     (low <= high).then(|| (low..=high).collect())
 }
 
 /// Parses a plain decimal number within the bounds. Rejects signs, exponents, `inf` and `NaN`.
 fn parse_number(text: &str, (least, most): Bounds) -> Option<f64> {
-    let plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
         && text.starts_with(|first: char| first.is_ascii_digit())
         && text.ends_with(|last: char| last.is_ascii_digit());
-    let number: f64 = text.parse().ok().filter(|_| plain)?;
-    (least..=most).contains(&number).then_some(number)
+    if !is_plain {
+        return None;
+    }
+    text.parse().ok().filter(|number| (least..=most).contains(number))
 }
 
 /// Splits `a..b` into its trimmed ends. A single number is returned as both ends.
@@ -167,8 +194,9 @@ fn split_range(text: &str) -> (&str, &str) {
 }
 
 fn parse_range(text: &str, bounds: Bounds) -> Option<Bounds> {
-    let (low, high) = split_range(text);
-    let (low, high) = (parse_number(low, bounds)?, parse_number(high, bounds)?);
+    let (low_text, high_text) = split_range(text);
+    let low = parse_number(low_text, bounds)?;
+    let high = parse_number(high_text, bounds)?;
     (low <= high).then_some((low, high))
 }
 
@@ -179,43 +207,44 @@ impl Settings {
     /// Fails if a setting is malformed, unknown, repeated or out of range. The message states what
     /// was expected.
     pub fn read(parameters: &'static [Parameter], settings: &[String]) -> Result<Settings, String> {
-        let value = |parameter: &Parameter| {
-            let default = parameter.kind.read(parameter.default);
-            (parameter.name, default.expect("a default is within its own bounds"))
-        };
-        let mut values: Vec<_> = parameters.iter().map(value).collect();
-        let mut set = vec![false; parameters.len()];
+        let mut values: Vec<_> = parameters
+            .iter()
+            .map(|parameter| (parameter.name, parameter.default_value()))
+            .collect();
+        let mut is_set = vec![false; parameters.len()];
         for setting in settings {
             let Some((name, text)) = setting.split_once('=') else {
                 return Err(format!("`{setting}` has no value; expected `name=value`"));
             };
-            let (name, text) = (name.trim(), text.trim());
-            let is_named = |p: &Parameter| p.name == name || parameter_title(p.name) == name;
-            let Some(place) = parameters.iter().position(is_named) else {
-                let names: Vec<&str> = parameters.iter().map(|p| parameter_title(p.name)).collect();
-                let names = names.join(", ");
-                return Err(format!("there is no parameter `{name}`; expected one of {names}"));
-            };
-            if std::mem::replace(&mut set[place], true) {
+            let name = name.trim();
+            let text = text.trim();
+
+            let index = parameter_index(parameters, name)?;
+            if is_set[index] {
                 return Err(format!("`{name}` is set more than once"));
             }
-            let kind = parameters[place].kind;
-            values[place].1 = kind
-                .read(text)
-                .ok_or_else(|| format!("{name}: found `{text}`, expected {}", kind.expected()))?;
+            is_set[index] = true;
+
+            let parameter = &parameters[index];
+            let Some(value) = parameter.kind.read(text) else {
+                let expected = parameter.kind.expected();
+                return Err(format!("{name}: found `{text}`, expected {expected}"));
+            };
+            values[index] = (parameter.name, value);
         }
         Ok(Settings(values))
     }
 
     fn get(&self, name: &str) -> &Value {
-        let found = self.0.iter().find(|(known, _)| *known == name);
-        &found.expect("an experiment asks for its own parameters").1
+        let entry = self.0.iter().find(|(declared, _)| *declared == name);
+        let (_, value) = entry.expect("an experiment asks for its own parameters");
+        value
     }
 
     /// Returns the value of an integer parameter.
     pub fn whole(&self, name: &str) -> u64 {
         match self.get(name) {
-            Value::Integer(whole) => *whole,
+            Value::Integer(integer) => *integer,
             _ => unreachable!("`{name}` is declared as a whole number"),
         }
     }
@@ -238,6 +267,21 @@ impl Settings {
         }
     }
 
+    /// Returns the value of a `Kind::Number` parameter.
+    pub(crate) fn float(&self, name: &str) -> f64 {
+        self.number(name).expect("a `Kind::Number` has no keyword")
+    }
+
+    /// Returns the value of a `Kind::Number` parameter that is given in milliseconds.
+    pub(crate) fn millis(&self, name: &str) -> Span {
+        from_millis(self.float(name))
+    }
+
+    /// Returns the value of a `Kind::Number` parameter that is given in seconds.
+    pub(crate) fn seconds(&self, name: &str) -> Span {
+        from_seconds(self.float(name))
+    }
+
     /// Returns the ranges of a range parameter. Never empty.
     pub fn ranges(&self, name: &str) -> &[Bounds] {
         match self.get(name) {
@@ -257,7 +301,7 @@ impl Settings {
     /// Returns the values of an integer-list parameter. Never empty.
     pub fn wholes(&self, name: &str) -> &[u64] {
         match self.get(name) {
-            Value::Integers(wholes) => wholes,
+            Value::Integers(integers) => integers,
             _ => unreachable!("`{name}` is declared as a list of whole numbers"),
         }
     }
@@ -268,25 +312,45 @@ impl Settings {
     }
 }
 
+/// Finds a parameter by name. The error lists the valid names.
+fn parameter_index(parameters: &[Parameter], name: &str) -> Result<usize, String> {
+    parameters.iter().position(|parameter| parameter.is_named(name)).ok_or_else(|| {
+        let names = parameters.iter().map(|parameter| parameter_title(parameter.name)).join(", ");
+        format!("there is no parameter `{name}`; expected one of {names}")
+    })
+}
+
+/// Converts milliseconds to a duration, rounded to a microsecond.
+pub(crate) fn from_millis(millis: f64) -> Span {
+    Span(libm::round(millis * 1e3) as u64)
+}
+
+/// Converts seconds to a duration, rounded to a microsecond.
+pub(crate) fn from_seconds(seconds: f64) -> Span {
+    Span(libm::round(seconds * 1e6) as u64)
+}
+
 /// Formats ranges in setting syntax: `150..300`, or `150` if both ends are equal.
 pub fn written(ranges: &[Bounds]) -> String {
-    let one = |(low, high): &Bounds| {
-        if low < high { format!("{low}..{high}") } else { low.to_string() }
-    };
-    ranges.iter().map(one).collect::<Vec<_>>().join(";")
+    ranges
+        .iter()
+        .map(|(low, high)| if low < high { format!("{low}..{high}") } else { low.to_string() })
+        .join(";")
 }
 
 /// Formats a list in setting syntax: `1;2;3`.
 fn format_list(numbers: &[impl ToString]) -> String {
-    numbers.iter().map(ToString::to_string).collect::<Vec<_>>().join(";")
+    numbers.iter().map(ToString::to_string).join(";")
 }
 
 impl Serialize for Settings {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // Write a setting that holds a single number as a JSON number, and a list or a true range
+        // as a string in setting syntax.
         let mut map = serializer.serialize_map(Some(self.0.len()))?;
         for (name, value) in &self.0 {
             match value {
-                Value::Integer(whole) => map.serialize_entry(name, whole)?,
+                Value::Integer(integer) => map.serialize_entry(name, integer)?,
                 Value::Number(number) => map.serialize_entry(name, number)?,
                 Value::Keyword(word) => map.serialize_entry(name, word)?,
                 Value::Name(text) => map.serialize_entry(name, text)?,
@@ -298,9 +362,9 @@ impl Serialize for Settings {
                     [number] => map.serialize_entry(name, &number)?,
                     _ => map.serialize_entry(name, &format_list(numbers))?,
                 },
-                Value::Integers(wholes) => match wholes[..] {
-                    [whole] => map.serialize_entry(name, &whole)?,
-                    _ => map.serialize_entry(name, &format_list(wholes))?,
+                Value::Integers(integers) => match integers[..] {
+                    [integer] => map.serialize_entry(name, &integer)?,
+                    _ => map.serialize_entry(name, &format_list(integers))?,
                 },
             }
         }
@@ -311,16 +375,17 @@ impl Serialize for Settings {
 impl std::fmt::Display for Settings {
     /// Formats the settings in input syntax: `servers=5 latency=0.1..0.2`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        for (place, (name, value)) in self.0.iter().enumerate() {
-            let (space, name) = (if place == 0 { "" } else { " " }, parameter_title(name));
+        for (index, (name, value)) in self.0.iter().enumerate() {
+            let separator = if index == 0 { "" } else { " " };
+            write!(f, "{separator}{}=", parameter_title(name))?;
             match value {
-                Value::Integer(whole) => write!(f, "{space}{name}={whole}")?,
-                Value::Number(number) => write!(f, "{space}{name}={number}")?,
-                Value::Keyword(word) => write!(f, "{space}{name}={word}")?,
-                Value::Name(text) => write!(f, "{space}{name}={text}")?,
-                Value::Ranges(ranges) => write!(f, "{space}{name}={}", written(ranges))?,
-                Value::Numbers(numbers) => write!(f, "{space}{name}={}", format_list(numbers))?,
-                Value::Integers(wholes) => write!(f, "{space}{name}={}", format_list(wholes))?,
+                Value::Integer(integer) => write!(f, "{integer}")?,
+                Value::Number(number) => write!(f, "{number}")?,
+                Value::Keyword(keyword) => f.write_str(keyword)?,
+                Value::Name(text) => f.write_str(text)?,
+                Value::Ranges(ranges) => f.write_str(&written(ranges))?,
+                Value::Numbers(numbers) => f.write_str(&format_list(numbers))?,
+                Value::Integers(integers) => f.write_str(&format_list(integers))?,
             }
         }
         Ok(())

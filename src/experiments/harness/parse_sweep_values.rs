@@ -1,7 +1,18 @@
 //! Parsing of the values for a parameter sweep: a list, or a range with an optional step.
+//!
+//! A sweep runs a scenario once for each value of one setting. `values` expands the user's text,
+//! and `Value::between` finds further values when the sweep bisects an interval.
+//!
+//! ```text
+//! 5..40                   5, 10, 15, 20, 25, 30, 35, 40
+//! 5..40 step 10           5, 15, 25, 35, 40
+//! 100..400ms step 100ms   100ms, 200ms, 300ms, 400ms
+//! Refuse, Serve           Refuse, Serve
+//! ```
 
 use crate::english;
 use crate::lab::parse::translate_ron_errors::Wording;
+use crate::lab::scenario::overrides;
 use crate::sim::Span;
 
 /// Maximum number of steps in a range that has no explicit step.
@@ -10,10 +21,13 @@ const DEFAULT_STEPS_MAX: i64 = 12;
 pub const VALUES_MAX: usize = 200;
 /// Fixed-point scale: numbers are stored in millionths, and durations in microseconds.
 const SCALE: i64 = 1_000_000;
+/// The largest power of ten that is tried as a step, or as a precision to round to.
+const EXPONENT_MAX: u32 = 12;
 
 /// A duration, or a number with an optional unit suffix such as `200/s`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Value {
+    /// The number in millionths, or the duration in microseconds.
     amount: i64,
     /// The suffix after the number. `None` for a duration, which formats its own unit.
     unit: Option<String>,
@@ -27,6 +41,7 @@ impl Value {
         }
         let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
         let (number, unit) = text.split_at(end);
+        // The limit keeps the number of millionths within an `i64`.
         let number = number.parse::<f64>().ok().filter(|number| *number < 1e12)?;
         let amount = libm::round(number * SCALE as f64) as i64;
         Some(Value { amount, unit: Some(unit.to_owned()) })
@@ -39,16 +54,29 @@ impl Value {
     /// Returns a round value about halfway between `self` and `other`, for bisection. Returns
     /// `None` if the predicate `fits` accepts no such value.
     pub fn between(&self, other: &Value, fits: impl Fn(&Value) -> bool) -> Option<Value> {
-        let (low, high) = (self.amount.min(other.amount), self.amount.max(other.amount));
-        let middle = low + (high - low) / 2;
+        let low = self.amount.min(other.amount);
+        let high = self.amount.max(other.amount);
+        let width = high - low;
+        let middle = low + width / 2;
+
         // Prefer a value with few significant digits. Round the midpoint to a multiple of a power
-        // of ten, trying the largest first, up to a quarter of `high - low`.
-        let round = |step: i64| self.with_amount((middle + step / 2) / step * step);
-        let steps = (0..=12).rev().map(|power| 10_i64.pow(power));
-        let values = steps.filter(|step| *step * 4 <= (high - low).max(4)).map(round);
-        let whole = (self.unit.is_some() && high - low > SCALE).then(|| round(SCALE));
-        let inside = |value: &Value| low < value.amount && value.amount < high && fits(value);
-        values.chain(whole).find(inside)
+        // of ten, trying the largest first. Use at most a quarter of `width`, so that the value
+        // stays near the middle. The `max` keeps the finest precision, 1, available for a tiny
+        // width.
+        let mut precisions: Vec<i64> = (0..=EXPONENT_MAX)
+            .rev()
+            .map(|exponent| 10_i64.pow(exponent))
+            .filter(|precision| precision * 4 <= width.max(4))
+            .collect();
+        // As a last resort, try a whole number, in case the setting accepts only integers. This
+        // does not apply to a duration, which has no `unit`.
+        if self.unit.is_some() && width > SCALE {
+            precisions.push(SCALE);
+        }
+        precisions
+            .into_iter()
+            .map(|precision| self.with_amount((middle + precision / 2) / precision * precision))
+            .find(|value| low < value.amount && value.amount < high && fits(value))
     }
 }
 
@@ -71,20 +99,20 @@ pub type Tried = (String, Option<Value>);
 /// # Errors
 /// Fails if the text yields fewer than two values or more than `VALUES_MAX`.
 pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wording> {
-    let listed: Vec<&str> =
-        crate::lab::scenario::overrides::settings(text).map(str::trim).collect();
-    let mut all = Vec::new();
-    for part in &listed {
-        match parse_range(part, &fits).transpose()? {
-            Some(range) => all.extend(range.into_iter().map(|one| (one.to_string(), Some(one)))),
-            None => all.push(((*part).to_owned(), Value::read(part))),
+    let mut values = Vec::new();
+    for item in overrides::settings(text).map(str::trim) {
+        match parse_range(item, &fits)? {
+            Some(range) => {
+                values.extend(range.into_iter().map(|value| (value.to_string(), Some(value))));
+            }
+            None => values.push((item.to_owned(), Value::read(item))),
         }
     }
     let expected = "a range or a list, such as `5..40`, `5..40 step 5` or `5, 10, 20`";
-    match all.len() {
+    match values.len() {
         0 | 1 => Err(Wording::new(format!("`{text}` is a single value"), expected)),
-        2..=VALUES_MAX => Ok(all),
-        many => Err(too_many_values_error(text, many as u64)),
+        2..=VALUES_MAX => Ok(values),
+        count => Err(too_many_values_error(text, count as u64)),
     }
 }
 
@@ -93,55 +121,92 @@ fn too_many_values_error(text: &str, values: u64) -> Wording {
     Wording::new(message, format!("at most {VALUES_MAX}"))
 }
 
-/// Parses `5..40` or `5..40 step 5`. A unit on the upper end also applies to the lower end and the
-/// step. Returns `None` if the text is not a range.
-fn parse_range(text: &str, fits: impl Fn(&str) -> bool) -> Option<Result<Vec<Value>, Wording>> {
-    let (low, rest) = text.split_once("..")?;
-    let (high, step) = match rest.split_once("step") {
-        Some((high, step)) => (high, Some(step)),
-        None => (rest, None),
-    };
-    let high = Value::read(high.trim_start_matches('='))?;
-    let unit = rest.trim_start_matches(|c: char| !c.is_alphabetic() && !matches!(c, '%' | '/'));
-    let unit = unit.split("step").next().unwrap_or_default().trim();
-    let like = |text: &str| {
-        let alone = Value::read(text).filter(|value| value.unit == high.unit);
-        alone.or_else(|| Value::read(&format!("{}{unit}", text.trim())))
-    };
-    let low = like(low).filter(|low| low.unit == high.unit && low.amount != high.amount)?;
+/// Expands `5..40` or `5..40 step 5` to its values. Returns `None` if the text is not a range.
+fn parse_range(text: &str, fits: impl Fn(&str) -> bool) -> Result<Option<Vec<Value>>, Wording> {
+    let Some(range) = Range::read(text) else { return Ok(None) };
+    let Range { low, high, .. } = &range;
     if low.amount > high.amount {
         let message = format!("the range `{text}` is reversed");
-        return Some(Err(Wording::new(message, format!("the lower value first: `{high}..{low}`"))));
+        return Err(Wording::new(message, format!("the lower value first: `{high}..{low}`")));
     }
-    let width = high.amount - low.amount;
-    let step = if let Some(step) = step {
-        like(step)?.amount
-    } else {
-        let rounds = (0..=12).flat_map(|power| [1, 2, 5].map(|k| k * 10_i64.pow(power)));
-        let mut rounds = rounds.filter(|step| width <= step * DEFAULT_STEPS_MAX);
-        let whole = |step: &i64| fits(&low.with_amount(low.amount + step).to_string());
-        // The user gave no step. Use the smallest round step for which the setting accepts `low +
-        // step`. If there is none, use the smallest anyway; the error is reported when the values
-        // are applied.
-        let first = rounds.next()?;
-        if whole(&first) { first } else { rounds.find(whole).unwrap_or(first) }
-    };
+
+    let Some(step) = range.step(fits) else { return Ok(None) };
     if step == 0 {
-        return Some(Err(Wording::new(format!("the step of `{text}` is zero"), "a larger step")));
+        return Err(Wording::new(format!("the step of `{text}` is zero"), "a larger step"));
     }
-    let count = width / step;
-    if count >= VALUES_MAX as i64 {
-        return Some(Err(too_many_values_error(
-            text,
-            count as u64 + 1 + u64::from(width % step > 0),
-        )));
+
+    // The upper end is always included, even if the last step to it is shorter than the others.
+    let full_steps = range.width() / step;
+    let has_short_step = range.width() % step > 0;
+    if full_steps >= VALUES_MAX as i64 {
+        let steps = if has_short_step { full_steps + 1 } else { full_steps };
+        return Err(too_many_values_error(text, steps as u64 + 1));
     }
     let mut values: Vec<Value> =
-        (0..=count).map(|k| low.with_amount(low.amount + k * step)).collect();
-    if values.last().is_some_and(|last| last.amount < high.amount) {
-        values.push(high);
+        (0..=full_steps).map(|index| low.with_amount(low.amount + index * step)).collect();
+    if has_short_step {
+        values.push(range.high);
     }
-    Some(Ok(values))
+    Ok(Some(values))
+}
+
+/// A range as the user wrote it, such as `100..400ms step 50`.
+struct Range<'a> {
+    low: Value,
+    high: Value,
+    step_text: Option<&'a str>,
+    /// The unit on the upper end, such as `ms`. It also applies to the lower end and the step.
+    suffix: &'a str,
+}
+
+impl Range<'_> {
+    /// Returns `None` unless the text has two different ends with the same unit.
+    fn read(text: &str) -> Option<Range<'_>> {
+        let (low_text, after_dots) = text.split_once("..")?;
+        let (high_text, step_text) = match after_dots.split_once("step") {
+            Some((high_text, step_text)) => (high_text, Some(step_text)),
+            None => (after_dots, None),
+        };
+        let is_unit = |c: char| c.is_alphabetic() || matches!(c, '%' | '/');
+        let suffix = high_text.trim_start_matches(|c| !is_unit(c)).trim();
+
+        // Accept `5..=40` as another spelling of `5..40`.
+        let high = Value::read(high_text.trim_start_matches('='))?;
+        let low = read_in_unit_of(low_text, &high, suffix)?;
+        if low.unit != high.unit || low.amount == high.amount {
+            return None;
+        }
+        Some(Range { low, high, step_text, suffix })
+    }
+
+    fn width(&self) -> i64 {
+        self.high.amount - self.low.amount
+    }
+
+    /// Returns the step that the user gave, or else the smallest round step for which the setting
+    /// accepts `low + step`. If it accepts none, returns the smallest anyway; the error is reported
+    /// when the values are applied.
+    fn step(&self, fits: impl Fn(&str) -> bool) -> Option<i64> {
+        if let Some(text) = self.step_text {
+            return Some(read_in_unit_of(text, &self.high, self.suffix)?.amount);
+        }
+        // A round step is 1, 2 or 5 times a power of ten. Keep those that need few enough steps.
+        let round_steps: Vec<i64> = (0..=EXPONENT_MAX)
+            .flat_map(|exponent| [1, 2, 5].map(|digit| digit * 10_i64.pow(exponent)))
+            .filter(|step| self.width() <= step * DEFAULT_STEPS_MAX)
+            .collect();
+        let second_value = |step: i64| self.low.with_amount(self.low.amount + step).to_string();
+        let accepted = round_steps.iter().find(|step| fits(&second_value(**step)));
+        accepted.or(round_steps.first()).copied()
+    }
+}
+
+/// Parses a value. If it does not have the unit of `other`, parses it with `suffix` appended.
+fn read_in_unit_of(text: &str, other: &Value, suffix: &str) -> Option<Value> {
+    match Value::read(text) {
+        Some(value) if value.unit == other.unit => Some(value),
+        _ => Value::read(&format!("{}{suffix}", text.trim())),
+    }
 }
 
 #[cfg(test)]

@@ -14,16 +14,22 @@ pub(crate) struct BadRequestCounts {
 }
 
 impl BadRequestCounts {
-    /// Counts a request that ended at the time `ended`.
+    /// Counts a request that ended at the time `ended`, if it was slow or failed. `contract` holds
+    /// the rules that decide this, such as the latency SLO.
     pub(crate) fn add(&mut self, request: &Operation, ended: Instant, contract: Contract) {
         let status = contract.status_of(request, ended);
-        self.slow += u64::from(status == Status::Slow);
-        self.failed += u64::from(status.is_failed());
+        if status == Status::Slow {
+            self.slow += 1;
+        } else if status.is_failed() {
+            self.failed += 1;
+        }
     }
 
     /// Counts a request that is still in flight when the run ends as slow, if it has already
     /// exceeded the latency SLO.
     pub(crate) fn add_in_flight(&mut self, request: &Operation, end: Instant, slo: Span) {
-        self.slow += u64::from(end.since(request.called_at) > slo);
+        if end.since(request.called_at) > slo {
+            self.slow += 1;
+        }
     }
 }

@@ -38,8 +38,8 @@ impl Sample {
     /// Returns the given percentile. Unfinished trials rank above all others; if the percentile
     /// falls among them, returns `None`.
     pub fn percentile(&self, percent: u64) -> Option<Span> {
-        let all = self.sorted.len() as u64 + self.unfinished;
-        let rank = (percent * all).div_ceil(100).max(1);
+        let trials = self.sorted.len() as u64 + self.unfinished;
+        let rank = (percent * trials).div_ceil(100).max(1);
         self.sorted.get((rank - 1) as usize).map(|micros| Span(*micros))
     }
 
@@ -64,25 +64,24 @@ impl Sample {
     /// Returns the standard table columns (minimum, percentiles, mean and maximum), in
     /// milliseconds.
     pub fn columns(&self) -> Vec<(&'static str, Cell)> {
-        let millis = |span: Option<Span>| Cell::from(span.map(Span::as_millis_f64));
         vec![
-            ("min_ms", millis(self.min())),
-            ("p10_ms", millis(self.percentile(10))),
-            ("p25_ms", millis(self.percentile(25))),
-            ("median_ms", millis(self.percentile(50))),
+            ("min_ms", Cell::millis(self.min())),
+            ("p10_ms", Cell::millis(self.percentile(10))),
+            ("p25_ms", Cell::millis(self.percentile(25))),
+            ("median_ms", Cell::millis(self.percentile(50))),
             ("mean_ms", Cell::from(self.mean_millis())),
-            ("p75_ms", millis(self.percentile(75))),
-            ("p90_ms", millis(self.percentile(90))),
-            ("p99_ms", millis(self.percentile(99))),
-            ("max_ms", millis(self.max())),
+            ("p75_ms", Cell::millis(self.percentile(75))),
+            ("p90_ms", Cell::millis(self.percentile(90))),
+            ("p99_ms", Cell::millis(self.percentile(99))),
+            ("max_ms", Cell::millis(self.max())),
         ]
     }
 }
 
-/// Returns the proportion `hits / of` and its standard error, `sqrt(p(1 − p) / n)`.
-pub fn share(hits: u64, of: u64) -> (f64, f64) {
-    let share = hits as f64 / of as f64;
-    (share, libm::sqrt(share * (1.0 - share) / of as f64))
+/// Returns the proportion `count / total` and its standard error, `sqrt(p(1 − p) / n)`.
+pub fn share(count: u64, total: u64) -> (f64, f64) {
+    let share = count as f64 / total as f64;
+    (share, libm::sqrt(share * (1.0 - share) / total as f64))
 }
 
 #[cfg(test)]

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
+use itertools::Itertools;
 use serde::ser::{Serialize, SerializeMap, Serializer};
+
+use crate::sim::Span;
 
 /// A value in a table.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,6 +23,13 @@ pub enum Cell {
 /// One row: pairs of column name and value, in display order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Row(pub Vec<(&'static str, Cell)>);
+
+impl Cell {
+    /// Returns a cell with a duration in milliseconds, or a missing value.
+    pub(crate) fn millis(duration: Option<Span>) -> Cell {
+        Cell::from(duration.map(Span::as_millis_f64))
+    }
+}
 
 impl From<Option<f64>> for Cell {
     fn from(number: Option<f64>) -> Cell {
@@ -80,20 +90,31 @@ impl Serialize for Row {
 
 /// Formats rows as right-aligned columns. The first row defines the columns, and missing values are
 /// shown as a dash.
+///
+/// ```text
+/// name      ms
+///    a   1.500
+/// long  1234.6
+///    c       -
+/// ```
 pub fn in_columns(rows: &[Row]) -> String {
     let Some(first) = rows.first() else { return String::new() };
     let names: Vec<&str> = first.0.iter().map(|(name, _)| *name).collect();
-    let mut lines: Vec<Vec<String>> = vec![names.iter().map(|name| (*name).to_owned()).collect()];
+
+    let header: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+    let mut lines = vec![header];
     for row in rows {
         let cell = |name: &&str| row.get(name).unwrap_or(&Cell::Unknown).to_string();
         lines.push(names.iter().map(cell).collect());
     }
+
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max();
     let widths: Vec<usize> = (0..names.len()).filter_map(width).collect();
+
     let mut text = String::new();
     for line in &lines {
-        let cells = line.iter().zip(&widths).map(|(cell, width)| format!("{cell:>width$}"));
-        text.push_str(cells.collect::<Vec<_>>().join("  ").trim_end());
+        let mut cells = line.iter().zip(&widths).map(|(cell, width)| format!("{cell:>width$}"));
+        text.push_str(cells.join("  ").trim_end());
         text.push('\n');
     }
     text

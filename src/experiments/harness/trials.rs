@@ -10,11 +10,19 @@ use crate::sim::rng::mix;
 static QUEUED: AtomicU64 = AtomicU64::new(0);
 static COMPLETED: AtomicU64 = AtomicU64::new(0);
 
-/// Returns how many jobs this process has completed, and how many are waiting or running.
+/// The progress of this process's parallel jobs.
 #[cfg(feature = "terminal")]
-pub(crate) fn job_counts() -> (u64, u64) {
-    let completed = COMPLETED.load(Ordering::Relaxed);
-    (completed, QUEUED.load(Ordering::Relaxed).saturating_sub(completed))
+#[derive(Clone, Copy)]
+pub(crate) struct JobCounts {
+    pub done: u64,
+    /// The jobs that are waiting or running.
+    pub queued: u64,
+}
+
+#[cfg(feature = "terminal")]
+pub(crate) fn job_counts() -> JobCounts {
+    let done = COMPLETED.load(Ordering::Relaxed);
+    JobCounts { done, queued: QUEUED.load(Ordering::Relaxed).saturating_sub(done) }
 }
 
 /// The number of trials, their base seed and the number of threads.
@@ -34,7 +42,14 @@ impl Trials {
         parallel_map(self.count as usize, self.threads, |number| trial(self.seed_of(number as u64)))
     }
 
+    /// Runs every trial and counts those that return `true`.
+    pub(crate) fn count_true(&self, trial: impl Fn(u64) -> bool + Sync) -> u64 {
+        self.run(trial).into_iter().filter(|result| *result).count() as u64
+    }
+
     /// Returns the seed of the trial with the given zero-based index.
+    ///
+    /// `mix` is a hash function, so neighbouring base seeds and indices give unrelated seeds.
     pub const fn seed_of(&self, number: u64) -> u64 {
         mix(mix(self.seed) ^ number)
     }
@@ -52,8 +67,10 @@ pub(crate) fn parallel_map<T: Send>(
         let result = job(number);
         *results[number].lock().expect("a trial does not panic") = Some(result);
     });
-    let finished = |slot: Mutex<_>| slot.into_inner().ok().flatten().expect("every job has run");
-    results.into_iter().map(finished).collect()
+    results
+        .into_iter()
+        .map(|slot| slot.into_inner().ok().flatten().expect("every job has run"))
+        .collect()
 }
 
 /// Calls `job` once for each number below `count`. It is not generic, so that the code for threads
@@ -61,22 +78,28 @@ pub(crate) fn parallel_map<T: Send>(
 fn run_jobs(count: usize, threads: usize, job: &(dyn Fn(usize) + Sync)) {
     QUEUED.fetch_add(count as u64, Ordering::Relaxed);
     let next = AtomicUsize::new(0);
-    let work = || {
-        loop {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            if number >= count {
-                return;
-            }
-            job(number);
-            COMPLETED.fetch_add(1, Ordering::Relaxed);
-        }
-    };
     if threads <= 1 {
         // With one thread, run the jobs directly. The web build relies on this, because it cannot
         // spawn threads.
-        return work();
+        return run_worker(&next, count, job);
     }
-    std::thread::scope(|scope| (0..threads.min(count)).for_each(|_| _ = scope.spawn(work)));
+    std::thread::scope(|scope| {
+        for _ in 0..threads.min(count) {
+            scope.spawn(|| run_worker(&next, count, job));
+        }
+    });
+}
+
+/// Takes job numbers from the shared counter `next` and runs them, until none is left.
+fn run_worker(next: &AtomicUsize, count: usize, job: &(dyn Fn(usize) + Sync)) {
+    loop {
+        let number = next.fetch_add(1, Ordering::Relaxed);
+        if number >= count {
+            return;
+        }
+        job(number);
+        COMPLETED.fetch_add(1, Ordering::Relaxed);
+    }
 }
 
 #[cfg(test)]

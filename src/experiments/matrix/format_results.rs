@@ -1,4 +1,9 @@
 //! The matrix results as JSON and as text.
+//!
+//! A *cell* of the matrix is one protocol under one fault scenario. It is run once as written (the
+//! *scripted* run), and optionally in many random variations (a *sweep*). Its *demand* is the
+//! expected outcome: to survive the faults, or to break. A *replay token* is a string from which a
+//! run can be reproduced.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -83,9 +88,10 @@ impl CellResult {
         scripted: &Played,
         sweep: Option<&Sweep>,
     ) -> CellResult {
-        let telling = sweep.and_then(|sweep| sweep.unexpected_example(cell));
-        let token = telling.map(|telling| telling.token.clone());
-        let token = token.unwrap_or_else(|| scripted.token(&cell.scenario));
+        let token = match sweep.and_then(|sweep| sweep.unexpected_example(cell)) {
+            Some(example) => example.token.clone(),
+            None => scripted.token(&cell.scenario),
+        };
         CellResult::new(cell, &scripted.judgement, sweep, token)
     }
 
@@ -113,6 +119,7 @@ impl CellResult {
 
     /// Returns the symbol for the verdict of the scenario as written: `✓`, `✗` or `…`.
     pub fn mark(&self) -> char {
+        // The verdict is stored as text for the JSON output, so convert it back to a state.
         let states = [State::Held, State::Violated, State::Stalled];
         let state = states.into_iter().find(|state| state.word() == self.verdict);
         state.map_or('?', glyph)
@@ -121,7 +128,8 @@ impl CellResult {
 
 impl SweepSummary {
     fn of(sweep: &Sweep, cell: &Cell) -> SweepSummary {
-        let telling = sweep.telling.as_ref();
+        let example = sweep.telling.as_ref();
+        let (faults, faults_needed) = example.map(|example| example.faults).unzip();
         SweepSummary {
             seeds: sweep.seeds,
             held: sweep.held,
@@ -129,40 +137,57 @@ impl SweepSummary {
             stalled: sweep.stalled,
             properties: sweep.properties.clone(),
             as_demanded: sweep.is_as_demanded(cell),
-            telling_seed: telling.map(|telling| telling.seed),
-            faults: telling.map(|telling| telling.faults.0),
-            faults_needed: telling.map(|telling| telling.faults.1),
-            token: telling.map(|telling| telling.token.clone()),
+            telling_seed: example.map(|example| example.seed),
+            faults,
+            faults_needed,
+            token: example.map(|example| example.token.clone()),
         }
     }
 }
 
 /// Lists the scenarios by protocol, each with its result.
-pub fn in_words(lines: &[CellResult]) -> String {
+///
+/// ```text
+/// <protocol>
+///   [UNEXPECTED  ]<scenario name> (<failure class>)
+///     <scenario title>
+///     guarantees held; held in 97 of 100 variations
+///     replay token: <token>
+/// ```
+///
+/// The count appears only after a sweep, and the token only if the result is also unexpected.
+pub fn in_words(results: &[CellResult]) -> String {
     let mut text = String::new();
     let mut protocol = "";
-    for line in lines {
-        if line.protocol != protocol {
-            protocol = line.protocol;
+    for result in results {
+        if result.protocol != protocol {
+            protocol = result.protocol;
             let _ = writeln!(text, "\n{protocol}");
         }
-        let result = match line.property.map(display_names::for_property) {
-            Some(names) => format!("broken: {}", names.violation),
-            None => "guarantees held".to_owned(),
-        };
-        let seeds =
-            line.sweep.as_ref().map_or_else(String::new, |SweepSummary { seeds, held, .. }| {
-                format!("; held in {held} of {seeds} variations")
-            });
-        let flag = if line.is_right() { "" } else { "UNEXPECTED  " };
-        let class = FAULTS.iter().find(|class| class.name == line.class);
-        let class = class.map_or(line.class.as_str(), |class| class.title());
-        let _ = writeln!(text, "  {flag}{} ({class})", line.scenario);
-        let _ = writeln!(text, "    {}\n    {result}{seeds}", line.title);
-        let unexpected = line.sweep.as_ref().filter(|_| !line.is_right());
-        if let Some(token) = unexpected.and_then(|sweep| sweep.token.as_ref()) {
-            let _ = writeln!(text, "    replay token: {token}");
-        }
+        write_result(&mut text, result);
     }
     text
+}
+
+fn write_result(text: &mut String, result: &CellResult) {
+    let flag = if result.is_right() { "" } else { "UNEXPECTED  " };
+    let class = FAULTS.iter().find(|class| class.name == result.class);
+    let class_title = class.map_or(result.class.as_str(), |class| class.title());
+    let _ = writeln!(text, "  {flag}{} ({class_title})", result.scenario);
+    let _ = writeln!(text, "    {}", result.title);
+
+    let verdict = match result.property.map(display_names::for_property) {
+        Some(names) => format!("broken: {}", names.violation),
+        None => "guarantees held".to_owned(),
+    };
+    let Some(SweepSummary { seeds, held, token, .. }) = &result.sweep else {
+        let _ = writeln!(text, "    {verdict}");
+        return;
+    };
+    let _ = writeln!(text, "    {verdict}; held in {held} of {seeds} variations");
+    if !result.is_right()
+        && let Some(token) = token
+    {
+        let _ = writeln!(text, "    replay token: {token}");
+    }
 }

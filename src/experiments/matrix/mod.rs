@@ -30,7 +30,6 @@ pub use crate::compat::types::experiments_matrix::*;
 use crate::lab::scenario::builtin;
 use crate::lab::{Report, Scenario, read_scenario};
 use crate::oracles::State;
-use crate::sim::collections::Sort;
 
 /// The seed used to run a cell's scenario exactly as written (the scripted run), as opposed to its
 /// random variations.
@@ -68,9 +67,9 @@ pub enum ExpectedOutcome {
 impl Cell {
     /// Creates a cell from a scenario. Returns `None` if the scenario has no `cell` field.
     pub fn of(name: &str, scenario: Scenario) -> Option<Cell> {
-        let place = scenario.cell.clone()?;
+        let spec = scenario.cell.clone()?;
         let protocol = scenario.protocol.entry().name;
-        Some(Cell { protocol, class: place.class, id: place.id, name: name.to_owned(), scenario })
+        Some(Cell { protocol, class: spec.class, id: spec.id, name: name.to_owned(), scenario })
     }
 
     /// Returns whether the protocol must tolerate the cell's faults or must fail, according to the
@@ -99,22 +98,30 @@ pub fn cells() -> Result<Vec<Cell>, Report> {
     for (name, text) in builtin::SCENARIOS {
         cells.extend(Cell::of(name, read_scenario(name, text)?));
     }
-    let order = |protocol: &str| {
+    let protocol_index = |protocol: &str| {
         crate::protocols::PROTOCOLS.iter().position(|entry| entry.name == protocol)
     };
-    cells.order_by_cached_key(|cell| {
-        let (kind, number, variant) = id_sort_key(&cell.id);
-        (order(cell.protocol), kind.to_owned(), number, variant.to_owned())
+    cells.sort_by_cached_key(|cell| {
+        let IdSortKey { kind, number, variant } = id_sort_key(&cell.id);
+        (protocol_index(cell.protocol), kind.to_owned(), number, variant.to_owned())
     });
     Ok(cells)
 }
 
+/// The parts of a cell id, such as `V`, 1 and `b` for `V1b`, in the order of comparison.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct IdSortKey<'a> {
+    kind: &'a str,
+    number: u32,
+    variant: &'a str,
+}
+
 /// Splits a cell id into a sort key, so that `S2` comes before `S10` and `V1b` after `V1`.
-fn id_sort_key(id: &str) -> (&str, u32, &str) {
-    let (kind, rest) = id.split_at_checked(1).unwrap_or((id, ""));
-    let variant = rest.trim_start_matches(|c: char| c.is_ascii_digit());
-    let digits = &rest[..rest.len() - variant.len()];
-    (kind, digits.parse().unwrap_or(u32::MAX), variant)
+fn id_sort_key(id: &str) -> IdSortKey<'_> {
+    let (kind, after_kind) = id.split_at_checked(1).unwrap_or((id, ""));
+    let variant = after_kind.trim_start_matches(|c: char| c.is_ascii_digit());
+    let digits = &after_kind[..after_kind.len() - variant.len()];
+    IdSortKey { kind, number: digits.parse().unwrap_or(u32::MAX), variant }
 }
 
 /// Runs a scenario and returns a replay token for the end of the run.
@@ -123,32 +130,53 @@ pub fn token(scenario: &Scenario, seed: u64) -> String {
 }
 
 /// Computes the result of each matrix cell by running its scenario as written and in `trials.count`
-/// random variations. To report progress, calls `begins` with the index of each cell as it starts.
-pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -> Vec<CellResult> {
+/// random variations. To report progress, calls `on_start` with each cell's index as it starts.
+pub fn compute(
+    cells: &[Cell],
+    trials: &Trials,
+    on_start: impl Fn(usize) + Sync,
+) -> Vec<CellResult> {
     let seeds = trials.count as usize;
-    let mut lines = Vec::new();
-    while lines.len() < cells.len() {
-        let first = lines.len();
-        let group = &cells[first..][..(RUNS_AT_ONCE / seeds.max(1)).clamp(1, cells.len() - first)];
-        // Put the runs of all cells in this batch into one parallel job list, so that cores do not
-        // sit idle waiting for one cell's slowest run.
-        let found = parallel_map(group.len() * seeds, trials.threads, |run| {
-            let (cell, number) = (run / seeds, run % seeds);
-            if number == 0 {
-                begins(first + cell);
-            }
-            run_variation(&group[cell], trials.seed_of(number as u64))
-        });
-        lines.extend(parallel_map(group.len(), trials.threads, |place| {
-            let cell = &group[place];
-            if seeds == 0 {
-                begins(first + place);
-            }
-            let swept = (seeds > 0).then(|| Sweep::of(cell, &found[place * seeds..][..seeds]));
-            CellResult::from_finished_run(cell, &play(&cell.scenario, SEED), swept.as_ref())
-        }));
+    let batch_size = (RUNS_AT_ONCE / seeds.max(1)).max(1);
+    let mut results = Vec::new();
+    for batch in cells.chunks(batch_size) {
+        let first = results.len();
+        results.extend(compute_batch(batch, trials, &|index| on_start(first + index)));
     }
-    lines
+    results
+}
+
+/// Like `compute`, but passes `on_start` an index within the batch.
+fn compute_batch(
+    batch: &[Cell],
+    trials: &Trials,
+    on_start: &(dyn Fn(usize) + Sync),
+) -> Vec<CellResult> {
+    let seeds = trials.count as usize;
+    // Put the runs of all cells in this batch into one parallel job list, so that cores do not sit
+    // idle waiting for one cell's slowest run.
+    let variations = parallel_map(batch.len() * seeds, trials.threads, |job| {
+        // The jobs are numbered cell by cell, with one for each seed.
+        let index = job / seeds;
+        let trial = job % seeds;
+        if trial == 0 {
+            on_start(index);
+        }
+        run_variation(&batch[index], trials.seed_of(trial as u64))
+    });
+
+    // Then summarise each cell's variations, and run its scenario as written.
+    parallel_map(batch.len(), trials.threads, |index| {
+        let cell = &batch[index];
+        let sweep = if seeds == 0 {
+            // Without variations, the cell starts only now.
+            on_start(index);
+            None
+        } else {
+            Some(Sweep::of(cell, &variations[index * seeds..(index + 1) * seeds]))
+        };
+        CellResult::from_finished_run(cell, &play(&cell.scenario, SEED), sweep.as_ref())
+    })
 }
 
 /// Returns the symbol that the matrix shows for a verdict.

@@ -4,15 +4,17 @@
 //! There is no delay if a fault starts at time zero. A scenario can also ask for extra random
 //! faults of its failure class.
 
-use crate::faults::random_schedule::{FaultMix, storm};
+use crate::experiments::harness::scenarios::random_faults;
+use crate::faults::random_schedule::FaultMix;
 use crate::faults::{Target, class};
 use crate::lab::Scenario;
-use crate::lab::scenario::PlannedFault;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::{Address, Span};
 
 /// Upper bound on the random delay that a variation adds to all of the scenario's faults.
 const DELAY_MAX: Span = Span::millis(500);
+/// The earliest time at which a random fault starts.
+const RANDOM_FAULTS_START: Span = Span::millis(500);
 /// Random faults are confined to the first part of a run, given here in tenths: 5 is the first
 /// half. Liveness is checked in the rest of the run.
 const RANDOM_FAULT_TENTHS: u64 = 5;
@@ -21,57 +23,60 @@ const RANDOM_FAULT_TENTHS: u64 = 5;
 /// added if its `cell` field asks for them.
 pub fn randomise(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
-    // Delay all faults by the same random time. If any fault starts at time zero, delay none of
-    // them: such a fault sets up the initial state and must not move.
-    let has_initial_faults = scenario.faults.iter().any(|fault| fault.at == Span::ZERO);
-    let later_max = if has_initial_faults { Span::ZERO } else { DELAY_MAX };
-    let later = KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=later_max));
-    for fault in &mut varied.faults {
-        fault.at = fault.at + later;
-        fault.until = fault.until.map(|until| until + later);
-    }
-    for switch in &mut varied.switches {
-        switch.at = switch.at + later;
-    }
-    varied.until = varied.until + later;
+    delay_faults(&mut varied, seed);
+
     let Some(cell) = &scenario.cell else { return varied };
+    // `cell.storm` is the number of random faults to add, and may be zero.
     let fault_mix = FaultMix {
         nodes: scenario.nodes,
         led: scenario.protocol.has_leader(),
         strikes: cell.storm,
-        from: Span::millis(500),
+        from: RANDOM_FAULTS_START,
         until: Span(scenario.until.0 * RANDOM_FAULT_TENTHS / 10),
         only: Some(cell.class.clone()),
         liars: byzantine_candidates(scenario),
         amnesia: false,
     };
-    let scheduled = storm(seed, &fault_mix).into_iter().zip(1..);
-    varied.faults.extend(scheduled.map(|(strike, k)| PlannedFault {
-        id: format!("strike-{k}"),
-        at: strike.at,
-        until: Some(strike.until),
-        fault: strike.fault,
-    }));
+    varied.faults.extend(random_faults(seed, &fault_mix));
     varied
+}
+
+/// Delays all faults and switches, and the end of the run, by the same random time.
+fn delay_faults(scenario: &mut Scenario, seed: u64) {
+    // If any fault starts at time zero, delay none of them: such a fault sets up the initial state
+    // and must not move.
+    let has_initial_faults = scenario.faults.iter().any(|fault| fault.at == Span::ZERO);
+    let delay_max = if has_initial_faults { Span::ZERO } else { DELAY_MAX };
+    let delay = KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=delay_max));
+
+    for fault in &mut scenario.faults {
+        fault.at = fault.at + delay;
+        fault.until = fault.until.map(|until| until + delay);
+    }
+    for switch in &mut scenario.switches {
+        switch.at = switch.at + delay;
+    }
+    scenario.until = scenario.until + delay;
 }
 
 /// Returns the nodes that random faults may make Byzantine: those that the scenario already makes
 /// Byzantine or silently corrupts, or else the last `(n - 1) / 3` nodes (at least one).
 fn byzantine_candidates(scenario: &Scenario) -> Vec<Address> {
-    let byzantine = scenario.faults.iter().map(|planned| &planned.fault).filter(|fault| {
-        let name = class(fault).name;
-        name == "byzantine" || name == "silent corruption"
-    });
-    let named: Vec<Address> = byzantine
-        .flat_map(|fault| match fault.target() {
-            Some(Target::Node(node)) => vec![*node],
-            Some(Target::Nodes(nodes)) => nodes.clone(),
-            Some(_) | None => Vec::new(),
-        })
-        .collect();
-    if named.is_empty() {
+    let mut targets = Vec::new();
+    for planned in &scenario.faults {
+        if !matches!(class(&planned.fault).name, "byzantine" | "silent corruption") {
+            continue;
+        }
+        match planned.fault.target() {
+            Some(Target::Node(node)) => targets.push(*node),
+            Some(Target::Nodes(nodes)) => targets.extend_from_slice(nodes),
+            Some(_) | None => {}
+        }
+    }
+    if targets.is_empty() {
+        // Byzantine fault-tolerant protocols need `n >= 3f + 1` nodes to tolerate `f` faulty ones.
         let tolerated = (scenario.nodes.saturating_sub(1) / 3).max(1);
         return (scenario.nodes - tolerated + 1..=scenario.nodes).map(Address::Node).collect();
     }
-    named
+    targets
 }

@@ -1,16 +1,22 @@
-//! Runs a matrix cell with many seeds and summarises the results.
+//! Runs a matrix cell (one protocol under one fault scenario) with many seeds, and summarises the
+//! results. Each seed also randomises the scenario's faults, which gives a *variation* of the cell.
+//!
+//! A cell *demands* one of two outcomes: the protocol must survive the faults, or must break in the
+//! way that the scenario expects. To save time, a variation stops at its first expected violation.
+//! One failing variation is then rerun to its end, shrunk to the faults that it needs, and reported
+//! as the example.
 
 use std::collections::BTreeMap;
 
 use super::randomise_scenario::randomise;
 use super::shrink::shrink;
-use super::verdict::{Judgement, expects_failure, judge_soon, play};
+use super::verdict::{Judgement, Played, expects_failure, judge_soon, play};
 use super::{Cell, ExpectedOutcome, SEED, token};
 #[doc(hidden)]
 pub use crate::compat::types::experiments_matrix_seed_sweep::*;
 use crate::experiments::Trials;
+use crate::lab::Scenario;
 use crate::oracles::State;
-use crate::sim::collections::Sort;
 
 /// Maximum number of failing runs that are rerun to the end when choosing the example failure that
 /// a sweep reports.
@@ -49,68 +55,87 @@ pub struct Counterexample {
     pub token: String,
 }
 
+/// The verdict of one randomised run of a cell.
+pub(super) struct Variation {
+    seed: u64,
+    judgement: Judgement,
+}
+
+/// A failing variation that was rerun to its end.
+struct FullRun {
+    seed: u64,
+    scenario: Scenario,
+    played: Played,
+}
+
 /// Runs `trials.count` randomised variations of a matrix cell's scenario, and summarises the
 /// verdicts.
 pub fn sweep(cell: &Cell, trials: &Trials) -> Sweep {
     Sweep::of(cell, &trials.run(|seed| run_variation(cell, seed)))
 }
 
-/// Runs a matrix cell's scenario with its faults randomised by `seed`, and returns the seed and the
-/// verdict.
-pub(super) fn run_variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
-    (seed, judge_soon(&randomise(&cell.scenario, seed), seed))
+/// Runs a matrix cell's scenario with its faults randomised by `seed`.
+pub(super) fn run_variation(cell: &Cell, seed: u64) -> Variation {
+    Variation { seed, judgement: judge_soon(&randomise(&cell.scenario, seed), seed) }
 }
 
 /// Picks one failing run to report as an example, and shrinks it to the faults that it needs.
-/// Prefers the earliest unexpected failure. (If the protocol must tolerate the faults, every
-/// failure is unexpected.) If all failures are expected, picks the earliest that meets all of the
-/// scenario's expectations.
-fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Counterexample> {
-    let mut failures: Vec<_> =
-        found.iter().filter(|(_, found)| found.state != State::Held).collect();
-    let is_expected = |found: &Judgement| {
-        let named = found.property.is_some_and(|name| expects_failure(&cell.scenario, name));
-        cell.demand() == ExpectedOutcome::Break && named
-    };
-    failures.order_by_key(|(_, found)| (is_expected(found), found.at));
-    let mut best = None;
-    for (seed, found) in failures.into_iter().take(CANDIDATES_MAX) {
-        let varied = randomise(&cell.scenario, *seed);
-        let run = play(&varied, *seed);
-        let is_representative = !is_expected(found) || run.judgement.as_expected;
-        if is_representative || best.is_none() {
-            best = Some((*seed, varied, run));
-        }
-        if is_representative {
-            break;
-        }
-    }
-    let (seed, varied, run) = best?;
-    let (least, shortest) = shrink(&varied, seed, &run);
+fn counterexample(cell: &Cell, variations: &[Variation]) -> Option<Counterexample> {
+    let FullRun { seed, scenario, played } = representative_failure(cell, variations)?;
+    let shrunk = shrink(&scenario, seed, &played);
     Some(Counterexample {
         seed,
-        state: run.judgement.state,
-        property: run.judgement.property,
-        faults: (varied.faults.len(), least.faults.len()),
-        token: shortest.token(&least),
+        state: played.judgement.state,
+        property: played.judgement.property,
+        faults: (scenario.faults.len(), shrunk.scenario.faults.len()),
+        token: shrunk.run.token(&shrunk.scenario),
     })
 }
 
+/// Returns the earliest unexpected failure. If all failures are expected, returns the earliest that
+/// meets all of the scenario's expectations, or else the earliest of all.
+fn representative_failure(cell: &Cell, variations: &[Variation]) -> Option<FullRun> {
+    let mut failures: Vec<&Variation> =
+        variations.iter().filter(|variation| variation.judgement.state != State::Held).collect();
+    // Sort unexpected failures first, and then by the time of the failure.
+    failures.sort_by_key(|failure| (is_expected_failure(cell, failure), failure.judgement.at));
+
+    // A variation may have stopped early, so only a full run shows whether it meets all of the
+    // scenario's expectations.
+    let mut earliest = None;
+    for failure in failures.into_iter().take(CANDIDATES_MAX) {
+        let seed = failure.seed;
+        let scenario = randomise(&cell.scenario, seed);
+        let run = FullRun { seed, played: play(&scenario, seed), scenario };
+        if !is_expected_failure(cell, failure) || run.played.judgement.as_expected {
+            return Some(run);
+        }
+        earliest.get_or_insert(run);
+    }
+    earliest
+}
+
+/// Returns whether the cell is meant to fail, and on the property on which this run failed.
+fn is_expected_failure(cell: &Cell, failure: &Variation) -> bool {
+    cell.demand() == ExpectedOutcome::Break
+        && failure.judgement.property.is_some_and(|name| expects_failure(&cell.scenario, name))
+}
+
 impl Sweep {
-    /// Summarises the verdicts of a matrix cell's randomised runs, each paired with its seed.
-    pub(super) fn of(cell: &Cell, found: &[(u64, Judgement)]) -> Sweep {
-        let count = |state| found.iter().filter(|(_, found)| found.state == state).count() as u64;
+    /// Summarises the verdicts of a matrix cell's randomised runs.
+    pub(super) fn of(cell: &Cell, variations: &[Variation]) -> Sweep {
+        let count = |state| variations.iter().filter(|run| run.judgement.state == state).count();
         let mut properties = BTreeMap::new();
-        for property in found.iter().filter_map(|(_, found)| found.property) {
+        for property in variations.iter().filter_map(|run| run.judgement.property) {
             *properties.entry(property).or_insert(0) += 1;
         }
         Sweep {
-            seeds: found.len() as u64,
-            held: count(State::Held),
-            violated: count(State::Violated),
-            stalled: count(State::Stalled),
+            seeds: variations.len() as u64,
+            held: count(State::Held) as u64,
+            violated: count(State::Violated) as u64,
+            stalled: count(State::Stalled) as u64,
             properties,
-            telling: representative_failure(cell, found),
+            telling: counterexample(cell, variations),
         }
     }
 
@@ -130,15 +155,17 @@ impl Sweep {
     /// Returns the sweep's example of a failing run if the sweep's outcome is not what `cell`
     /// expects. Otherwise returns `None`.
     pub(super) fn unexpected_example(&self, cell: &Cell) -> Option<&Counterexample> {
-        self.telling.as_ref().filter(|_| !self.is_as_demanded(cell))
+        if self.is_as_demanded(cell) { None } else { self.telling.as_ref() }
     }
 }
 
 /// Returns the most useful replay token for a cell: that of a failing variation if the sweep had an
 /// unexpected outcome, otherwise that of the scenario as written.
 pub fn best_token(cell: &Cell, sweep: Option<&Sweep>) -> String {
-    let telling = sweep.and_then(|sweep| sweep.unexpected_example(cell));
-    telling.map_or_else(|| token(&cell.scenario, SEED), |telling| telling.token.clone())
+    match sweep.and_then(|sweep| sweep.unexpected_example(cell)) {
+        Some(example) => example.token.clone(),
+        None => token(&cell.scenario, SEED),
+    }
 }
 
 #[cfg(test)]

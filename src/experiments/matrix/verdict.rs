@@ -1,5 +1,13 @@
 //! The verdict of one run of a matrix scenario (held, violated or stalled), and the property that
 //! decides it.
+//!
+//! The oracles (property checkers) give one `Verdict` for each property. `judgement` drops those
+//! that should not count, and reports the most severe of the rest. A scenario's *expectations*
+//! state which properties it should keep or break. They affect which verdicts count, and break
+//! ties.
+//!
+//! Use `play` if a replay token is needed, `judge` for the verdict alone, and `judge_soon` to save
+//! time over many seeds.
 
 use std::ops::ControlFlow;
 
@@ -78,46 +86,40 @@ pub fn judge(scenario: &Scenario, seed: u64) -> Judgement {
 /// The scenario's other expectations may not have been met by then.
 pub fn judge_soon(scenario: &Scenario, seed: u64) -> Judgement {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
-    let mut now = Instant(scenario.until.0);
-    trial.run(now, |record, signals| {
-        let mut found = signals.iter().filter_map(Signal::raised);
-        if found.any(|finding| is_expected_violation(scenario, finding.property)) {
-            now = record.at;
+    let until = Instant(scenario.until.0);
+    let mut stopped_at = until;
+    trial.run(until, |record, signals| {
+        let mut findings = signals.iter().filter_map(Signal::raised);
+        if findings.any(|finding| is_expected_violation(scenario, finding.property)) {
+            stopped_at = record.at;
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())
     });
-    judgement(scenario, &trial.oracles().verdicts(now))
+    judgement(scenario, &trial.oracles().verdicts(stopped_at))
 }
 
 /// Returns whether the scenario expects `property` to be violated, so that a run can stop at that
 /// violation. Always `false` for the properties in `NEVER_GUARANTEED`: their violation may be only
 /// the first symptom of a stall that is detected later.
 fn is_expected_violation(scenario: &Scenario, property: &str) -> bool {
-    let violated = |expected: &Expectation| matches!(expected, Expectation::Violated(_));
-    !NEVER_GUARANTEED.contains(&property)
-        && scenario
-            .expect
-            .iter()
-            .any(|expected| violated(expected) && expected.property() == property)
+    if NEVER_GUARANTEED.contains(&property) {
+        return false;
+    }
+    scenario.expect.iter().any(|expected| {
+        matches!(expected, Expectation::Violated(_)) && expected.property() == property
+    })
 }
 
 /// Computes the outcome of a run from its final per-property verdicts.
 pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     let as_expected = scenario.expect.iter().all(|expected| expected.is_met(verdicts));
-    let worst = verdicts.iter().filter(|verdict| affects_verdict(scenario, verdict)).min_by_key(
-        |verdict| {
-            let rank = match verdict.state {
-                // The property with the lowest rank is reported. Rank failed or late requests after
-                // a stall, because they are often just its symptom.
-                State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
-                State::Violated => 0,
-                State::Stalled => 1,
-                State::Held => 3,
-            };
-            (rank, !expects_failure(scenario, verdict.property), verdict.at)
-        },
-    );
+    let relevant = verdicts.iter().filter(|verdict| affects_verdict(scenario, verdict));
+    // Take the most severe. Among equals, prefer an expected failure, and then the earliest.
+    let worst = relevant.min_by_key(|verdict| {
+        let is_unexpected = !expects_failure(scenario, verdict.property);
+        (rank(verdict), is_unexpected, verdict.at)
+    });
     match worst {
         Some(verdict) if verdict.state != State::Held => Judgement {
             state: verdict.state,
@@ -126,6 +128,17 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
             as_expected,
         },
         _ => Judgement { state: State::Held, property: None, at: None, as_expected },
+    }
+}
+
+/// Ranks a property's verdict by severity. The property with the lowest rank is reported.
+fn rank(verdict: &Verdict) -> u8 {
+    match verdict.state {
+        State::Violated if !NEVER_GUARANTEED.contains(&verdict.property) => 0,
+        State::Stalled => 1,
+        // Failed or late requests come after a stall, because they are often just its symptom.
+        State::Violated => 2,
+        State::Held => 3,
     }
 }
 
@@ -139,6 +152,8 @@ fn affects_verdict(scenario: &Scenario, verdict: &Verdict) -> bool {
         // violates a property about reads, which is reported instead.
         return false;
     }
+    // A breach of a safety invariant always counts. A stall or a failure that clients see counts if
+    // the protocol guarantees the property, or if the scenario asks about it.
     match verdict.grade {
         Severity::Breach => true,
         Severity::Stall | Severity::Failure => {
@@ -165,11 +180,11 @@ pub(super) fn expects_failure(scenario: &Scenario, property: &str) -> bool {
 /// `V`), it expects this deviation, and it expects no violation or stall.
 fn breaks_by_deviation(scenario: &Scenario, property: &str) -> bool {
     let must_break = scenario.cell.as_ref().is_some_and(|cell| cell.id.starts_with('V'));
-    let graver = scenario
+    let expects_worse = scenario
         .expect
         .iter()
         .any(|expected| matches!(expected, Expectation::Violated(_) | Expectation::Stalled(_)));
-    must_break && !graver && expects_failure(scenario, property)
+    must_break && !expects_worse && expects_failure(scenario, property)
 }
 
 #[cfg(test)]

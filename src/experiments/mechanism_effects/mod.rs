@@ -3,11 +3,21 @@
 //! Faults of each class are injected into the protocol, cycling through the variants of the class
 //! from seed to seed. Every run is repeated with each mechanism toggled, and the runs with and
 //! without it are compared. A run without faults measures the mechanism's cost.
+//!
+//! A *mechanism* is a feature with an on/off switch, such as retries. A *variant* is one kind of
+//! fault within a failure class.
+//!
+//! `Runs` only plans and numbers the runs. The caller keeps their results in a slice of `Played`,
+//! indexed by run number, and passes it to the methods that build the table. `Runs::run_all` fills
+//! that slice at once. The UI instead calls `Runs::next`, `Runs::begin` and `Playing::work`, and
+//! shows partial results. Parameters named `mechanism` and `class` are indices into the protocol's
+//! mechanisms and into `FAULTS`.
 
 mod paired_runs;
 pub(crate) mod stored;
 
-use std::ops::ControlFlow;
+use std::cmp::Reverse;
+use std::ops::{ControlFlow, Range};
 
 #[cfg(feature = "terminal")]
 pub(crate) use paired_runs::Metric;
@@ -92,9 +102,11 @@ pub struct MechanismRow {
 /// The measurements of one run, used to compare runs with and without a mechanism.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Run {
+    /// The failure score: 1 for each late response, and 4 for any other failure.
     impact_score: u64,
     events: u64,
     response_time_us: u64,
+    /// Whether a safety property was violated.
     is_unsafe: bool,
     stalled: bool,
     losses: BadRequestCounts,
@@ -125,15 +137,55 @@ impl Played {
 
 /// All runs needed to measure the effects of one protocol's mechanisms, numbered from 0.
 ///
-/// Each seed has one group of runs without a fault and one group per failure class. A group
-/// consists of a run with the default switches and one run with each mechanism toggled.
+/// The runs form a table with one row per seed, and are numbered row by row. The first *column* has
+/// no fault, and each further column has one failure class. Each entry is a *group*: a run with the
+/// default switches, followed by one run with each mechanism toggled. With two mechanisms:
+///
+/// ```text
+///          no fault    class 0     class 1    ...
+/// seed 0   0, 1, 2     3, 4, 5     6, 7, 8    ...
+/// ```
 #[derive(Clone, Debug)]
 pub struct Runs {
     base: Scenario,
+    /// The node into which faults are injected.
     target: Target,
-    /// The switch of each mechanism to compare, with its default state.
-    switches: Vec<(&'static str, bool)>,
+    mechanisms: Vec<Mechanism>,
     trials: Trials,
+}
+
+/// A mechanism to compare.
+#[derive(Clone, Copy, Debug)]
+struct Mechanism {
+    switch: &'static str,
+    is_on_by_default: bool,
+}
+
+/// The runs that share a seed and a fault. See [`Runs`].
+#[derive(Clone, Copy)]
+struct Group {
+    seed_index: usize,
+    column: usize,
+}
+
+/// The column of the groups without a fault.
+const FAULT_FREE: usize = 0;
+
+/// Returns the column of the failure class at this index in `FAULTS`.
+const fn column_of(class: usize) -> usize {
+    class + 1
+}
+
+impl Group {
+    /// Returns the failure class that the group injects, if any.
+    fn class(self) -> Option<&'static Class> {
+        if self.column == FAULT_FREE { None } else { Some(FAULTS[self.column - 1]) }
+    }
+
+    /// Returns which variant of its failure class the group injects. The seeds cycle through them.
+    fn variant(self) -> usize {
+        self.class().map_or(0, |class| self.seed_index % class.variants.len())
+    }
 }
 
 /// Number of groups of runs per seed: one without faults and one per failure class. The runs in a
@@ -149,22 +201,31 @@ impl Runs {
         let name = builtin::steady(protocol);
         let text = builtin::find(&name).unwrap_or_default();
         let mut base = read_scenario(&name, text)?;
-        (base.expect, base.faults, base.until) = (Vec::new(), Vec::new(), RUN_LENGTH);
-        let mut begun = Trial::new(&base, trials.seed, TraceLevel::Nothing);
-        begun.run(Instant(INJECT_AT.0), |_, _| ControlFlow::Continue(()));
-        let scene = begun.world().scene();
-        let leads = scene.nodes.iter().any(|node| node.glance.role.leads());
-        let target = if leads { Target::Leader } else { Target::Node(Address::Node(1)) };
+        base.expect = Vec::new();
+        base.faults = Vec::new();
+        base.until = RUN_LENGTH;
+
+        // Target the leader, if the protocol has one by the time of the injection.
+        let mut pilot = Trial::new(&base, trials.seed, TraceLevel::Nothing);
+        pilot.run(Instant(INJECT_AT.0), |_, _| ControlFlow::Continue(()));
+        let scene = pilot.world().scene();
+        let has_leader = scene.nodes.iter().any(|node| node.glance.role.leads());
+        let target = if has_leader { Target::Leader } else { Target::Node(Address::Node(1)) };
+
         // Overload runs give the nodes request queues, which have mechanism switches of their own.
         // Build such a run to find those switches, and add them to the list.
         let queued = Trial::new(&with_queues(base.clone()), trials.seed, TraceLevel::Nothing);
         let mut switches = scene.switches.clone();
-        for switch in queued.world().scene().switches {
-            if !switches.iter().any(|(known, _)| *known == switch.0) {
-                switches.push(switch);
+        for (switch, is_on) in queued.world().scene().switches {
+            if !switches.iter().any(|(known, _)| *known == switch) {
+                switches.push((switch, is_on));
             }
         }
-        Ok(Runs { base, target, switches, trials })
+        let mechanisms = switches
+            .into_iter()
+            .map(|(switch, is_on_by_default)| Mechanism { switch, is_on_by_default })
+            .collect();
+        Ok(Runs { base, target, mechanisms, trials })
     }
 
     /// Plans the runs for the protocol with the given name.
@@ -172,15 +233,15 @@ impl Runs {
     /// # Errors
     /// Fails if the protocol is unknown or is `mesh`, or if its scenario is invalid.
     pub fn named(protocol: &str, trials: Trials) -> Result<Runs, String> {
-        let found = protocols::find(protocol).ok_or_else(|| format!("no protocol `{protocol}`"))?;
-        if found.name == "mesh" {
+        let entry = protocols::find(protocol).ok_or_else(|| format!("no protocol `{protocol}`"))?;
+        if entry.name == "mesh" {
             // `mesh` is the service graph protocol. It has no mechanism switches to compare,
             // because each graph configures its own protections.
             let advice = "A service graph has no mechanism switches. Inject a fault, and the \
                           explanation lists the settings that would have helped.";
             return Err(advice.to_owned());
         }
-        Runs::new(found, trials).map_err(|report| report.to_string())
+        Runs::new(entry, trials).map_err(|report| report.to_string())
     }
 
     /// Returns the total number of runs.
@@ -191,35 +252,79 @@ impl Runs {
     /// Returns the number of runs for each seed and failure class: one with the default switches,
     /// plus one with each mechanism toggled.
     fn runs_per_group(&self) -> usize {
-        self.switches.len() + 1
+        self.mechanisms.len() + 1
+    }
+
+    /// Returns the numbers of the runs in a group.
+    fn run_numbers(&self, group: Group) -> Range<usize> {
+        let first = (group.seed_index * GROUPS_PER_SEED + group.column) * self.runs_per_group();
+        first..first + self.runs_per_group()
+    }
+
+    /// Returns the number of a group's run with the default switches.
+    fn default_run(&self, group: Group) -> usize {
+        self.run_numbers(group).start
+    }
+
+    /// Returns the number of a group's run in which the mechanism at this index is toggled.
+    fn toggled_run(&self, group: Group, mechanism: usize) -> usize {
+        self.default_run(group) + 1 + mechanism
+    }
+
+    fn group_of(&self, number: usize) -> Group {
+        let index = number / self.runs_per_group();
+        Group { seed_index: index / GROUPS_PER_SEED, column: index % GROUPS_PER_SEED }
+    }
+
+    /// Returns the mechanism that run `number` toggles, or `None` if it has the default switches.
+    fn toggled_in(&self, number: usize) -> Option<Mechanism> {
+        match number % self.runs_per_group() {
+            0 => None,
+            position => Some(self.mechanisms[position - 1]),
+        }
+    }
+
+    /// Iterates over the groups of one column, in the order of their seeds.
+    fn groups(&self, column: usize) -> impl Iterator<Item = Group> {
+        (0..self.trials.count as usize).map(move |seed_index| Group { seed_index, column })
+    }
+
+    /// Iterates over the groups of one column in which every run has finished or was skipped.
+    fn finished_groups(&self, runs: &[Played], column: usize) -> impl Iterator<Item = Group> {
+        self.groups(column).filter(move |group| self.is_finished(runs, *group))
+    }
+
+    fn is_finished(&self, runs: &[Played], group: Group) -> bool {
+        runs.get(self.run_numbers(group)).is_some_and(|runs| runs.iter().all(|run| run.is_over()))
     }
 
     /// Returns the scenario and seed of run `number`, or `None` if its fault does not apply to the
     /// protocol.
     fn scenario(&self, number: usize) -> Option<(Scenario, u64)> {
-        let (change, rest) = (number % self.runs_per_group(), number / self.runs_per_group());
-        let (class, seed) = (rest % GROUPS_PER_SEED, rest / GROUPS_PER_SEED);
-        let targets = match class.checked_sub(1) {
-            Some(place) => with_fault(&self.base, FAULTS[place], seed, &self.target)?,
+        let group = self.group_of(number);
+        let mut scenario = match group.class() {
+            Some(class) => with_fault(&self.base, class, group.variant(), &self.target)?,
             None => self.base.clone(),
         };
-        let turned = change.checked_sub(1).map(|place| self.switches[place]);
-        let change = turned.map(|(switch, on)| Change::Switch { switch, on: !on });
-        let changed = match change {
-            Some(change) => change.apply(&targets)?,
-            None => targets,
-        };
-        Some((changed, self.trials.seed_of(seed as u64)))
+        if let Some(Mechanism { switch, is_on_by_default }) = self.toggled_in(number) {
+            scenario = Change::Switch { switch, on: !is_on_by_default }.apply(&scenario)?;
+        }
+        Some((scenario, self.trials.seed_of(group.seed_index as u64)))
     }
 
     /// Starts run `number`. Returns `None` if its fault does not apply to the protocol.
     pub fn begin(&self, number: usize) -> Option<Playing> {
         let (scenario, seed) = self.scenario(number)?;
-        let trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
-        let (end, on_time) = (Instant(scenario.until.0), scenario.bounds.on_time);
-        let (impact, history, losses) = Default::default();
-        let contract = Contract::of(&scenario).with_slo(on_time);
-        Some(Playing { trial, impact, history, losses, contract, end, on_time })
+        let slo = scenario.bounds.on_time;
+        Some(Playing {
+            trial: Trial::new(&scenario, seed, TraceLevel::Milestones),
+            impact: FailureImpact::default(),
+            history: History::default(),
+            losses: BadRequestCounts::default(),
+            contract: Contract::of(&scenario).with_slo(slo),
+            end: Instant(scenario.until.0),
+            slo,
+        })
     }
 
     /// Finds the seed for which toggling a mechanism made the largest difference under a failure
@@ -229,121 +334,115 @@ impl Runs {
         (mechanism, class): (usize, usize),
         runs: &[Played],
     ) -> Option<(Scenario, u64)> {
-        let (_, on) = *self.switches.get(mechanism)?;
-        let number = |seed: usize, change: usize| {
-            (seed * GROUPS_PER_SEED + class + 1) * self.runs_per_group() + change
-        };
-        let weight = |seed, change| Some(runs.get(number(seed, change))?.run()?.impact_score);
-        let seeds = (0..self.trials.count as usize).filter_map(|seed| {
-            let (default_score, turned) = (weight(seed, 0)?, weight(seed, mechanism + 1)?);
-            Some((default_score.abs_diff(turned), std::cmp::Reverse(seed)))
+        let is_on_by_default = self.mechanisms.get(mechanism)?.is_on_by_default;
+        let score = |number: usize| Some(runs.get(number)?.run()?.impact_score);
+        let differences = self.groups(column_of(class)).filter_map(|group| {
+            let default = score(self.default_run(group))?;
+            let toggled = score(self.toggled_run(group, mechanism))?;
+            Some((group, default.abs_diff(toggled)))
         });
-        let (_, std::cmp::Reverse(seed)) = seeds.max()?;
-        self.scenario(number(seed, if on { mechanism + 1 } else { 0 }))
+        // Of equal differences, this takes the one with the first seed.
+        let (group, _) = differences.min_by_key(|(_, difference)| Reverse(*difference))?;
+
+        // Return whichever run of the pair has the mechanism off.
+        if is_on_by_default {
+            self.scenario(self.toggled_run(group, mechanism))
+        } else {
+            self.scenario(self.default_run(group))
+        }
     }
 
     /// Returns the number of the next run to perform, or `None` if all are done. Completes one seed
     /// before the next, and within a seed gives priority to the failure class at index `class`.
     pub fn next(&self, runs: &[Played], class: usize) -> Option<usize> {
-        let groups = 0..self.count() / self.runs_per_group();
-        let open = |group: &usize| !self.is_over(runs, *group);
-        let soonest =
-            |group: &usize| (group / GROUPS_PER_SEED, group % GROUPS_PER_SEED != class + 1, *group);
-        let group = groups.filter(open).min_by_key(soonest)?;
-        self.group(group).find(|number| runs.get(*number).is_none_or(|run| !run.is_over()))
+        let group = (0..GROUPS_PER_SEED)
+            .flat_map(|column| self.groups(column))
+            .filter(|group| !self.is_finished(runs, *group))
+            .min_by_key(|group| {
+                let is_other_class = group.column != column_of(class);
+                (group.seed_index, is_other_class, group.column)
+            })?;
+        self.run_numbers(group).find(|number| runs.get(*number).is_none_or(|run| !run.is_over()))
     }
 
     /// Returns the number of seeds for which all runs of the failure class at index `class` are
     /// finished.
     pub fn seeds(&self, runs: &[Played], class: usize) -> usize {
-        self.groups(runs, class + 1).count()
+        self.finished_groups(runs, column_of(class)).count()
     }
 
-    /// Returns the numbers of the runs in a group, that is, those that share a seed and a failure
-    /// class.
-    fn group(&self, group: usize) -> std::ops::Range<usize> {
-        group * self.runs_per_group()..(group + 1) * self.runs_per_group()
-    }
-
-    fn is_over(&self, runs: &[Played], group: usize) -> bool {
-        runs.get(self.group(group)).is_some_and(|runs| runs.iter().all(|run| run.is_over()))
-    }
-
-    fn groups(&self, runs: &[Played], targets: usize) -> impl Iterator<Item = usize> {
-        let all = (targets..self.count() / self.runs_per_group()).step_by(GROUPS_PER_SEED);
-        all.filter(move |group| self.is_over(runs, *group))
-    }
-
-    /// Returns the finished pairs of runs with and without a mechanism. `column` is 0 for the
-    /// fault-free runs, or else the index of a failure class plus one.
+    /// Returns the finished pairs of runs with and without a mechanism, in one column.
     fn pairs(&self, runs: &[Played], mechanism: usize, column: usize) -> Vec<Pair> {
-        let Some((_, on)) = self.switches.get(mechanism) else { return Vec::new() };
-        let variants = column.checked_sub(1).map_or(1, |class| FAULTS[class].variants.len());
-        let pair = |group: usize| {
-            let first = group * self.runs_per_group();
-            let (default, toggled) = (runs[first].run()?, runs[first + mechanism + 1].run()?);
-            let (with, without) = if *on { (default, toggled) } else { (toggled, default) };
-            Some(Pair { variant: group / GROUPS_PER_SEED % variants, with, without })
+        let Some(Mechanism { is_on_by_default, .. }) = self.mechanisms.get(mechanism) else {
+            return Vec::new();
         };
-        self.groups(runs, column).filter_map(pair).collect()
+        let pairs = self.finished_groups(runs, column).filter_map(|group| {
+            let default = runs[self.default_run(group)].run()?;
+            let toggled = runs[self.toggled_run(group, mechanism)].run()?;
+            let (with, without) =
+                if *is_on_by_default { (default, toggled) } else { (toggled, default) };
+            Some(Pair { variant: group.variant(), with, without })
+        });
+        pairs.collect()
     }
 
     /// Compares the finished runs of a failure class with and without a mechanism.
     pub(crate) fn compare(&self, runs: &[Played], mechanism: usize, class: usize) -> Comparison {
-        Comparison::of(&self.pairs(runs, mechanism, class + 1))
+        Comparison::of(&self.pairs(runs, mechanism, column_of(class)))
     }
 
     /// Lists the kinds of fault within a failure class that the finished runs injected.
     pub(crate) fn variants(&self, runs: &[Played], class: usize) -> Vec<&'static Variant> {
-        let all = FAULTS[class].variants;
-        let done = |group: &usize| runs[group * self.runs_per_group()].run().is_some();
         let injected: Vec<usize> = self
-            .groups(runs, class + 1)
-            .filter(done)
-            .map(|g| g / GROUPS_PER_SEED % all.len())
+            .finished_groups(runs, column_of(class))
+            .filter(|group| runs[self.default_run(*group)].run().is_some())
+            .map(Group::variant)
             .collect();
-        (0..all.len()).filter(|k| injected.contains(k)).map(|k| &all[k]).collect()
+        let variants = FAULTS[class].variants.iter().enumerate();
+        variants.filter(|(index, _)| injected.contains(index)).map(|(_, variant)| variant).collect()
     }
 
     /// Returns whether a mechanism's overhead is known, that is, whether a pair of fault-free runs
     /// with and without it has finished.
     pub(crate) fn is_overhead_known(&self, runs: &[Played], mechanism: usize) -> bool {
-        !self.pairs(runs, mechanism, 0).is_empty()
+        !self.pairs(runs, mechanism, FAULT_FREE).is_empty()
     }
 
     /// Runs every combination of seed, failure class and toggled mechanism, in parallel.
     pub(crate) fn run_all(&self) -> Vec<Played> {
         parallel_map(self.count(), self.trials.threads, |number| {
-            let run = self.begin(number).and_then(|mut playing| playing.work(RUN_LENGTH));
-            run.map_or(Played::Never, Played::Done)
+            let Some(mut playing) = self.begin(number) else { return Played::Never };
+            playing.work(RUN_LENGTH).map_or(Played::Never, Played::Done)
         })
     }
 
     /// Builds the table of mechanisms from the runs finished so far. For each failure class, only
     /// seeds whose runs have all finished are included.
     pub fn lines(&self, runs: &[Played]) -> Vec<MechanismRow> {
-        let sums = |pairs: &[Pair], of: fn(&Run) -> u64| {
-            let sum =
-                |(with, without), pair: &Pair| (with + of(&pair.with), without + of(&pair.without));
-            pairs.iter().fold((0, 0), sum)
-        };
-        let lines = self.switches.iter().enumerate().map(|(place, (switch, on))| {
-            let cells = FAULTS.iter().enumerate().map(|(k, class)| {
-                let pairs = self.pairs(runs, place, k + 1);
-                let (with, without) = sums(&pairs, |run| run.impact_score);
-                Cell { class: class.name, with, without, effect: Comparison::of(&pairs).effect() }
-            });
-            let fault_free = self.pairs(runs, place, 0);
-            MechanismRow {
-                mechanism: name_of(switch),
-                switch,
-                on: *on,
-                cells: cells.collect(),
-                events_percent: percent_increase(sums(&fault_free, |run| run.events)),
-                time_percent: percent_increase(sums(&fault_free, |run| run.response_time_us)),
-            }
-        });
-        lines.collect()
+        (0..self.mechanisms.len()).map(|mechanism| self.row(runs, mechanism)).collect()
+    }
+
+    fn row(&self, runs: &[Played], mechanism: usize) -> MechanismRow {
+        let Mechanism { switch, is_on_by_default } = self.mechanisms[mechanism];
+        let fault_free = self.pairs(runs, mechanism, FAULT_FREE);
+        MechanismRow {
+            mechanism: name_of(switch),
+            switch,
+            on: is_on_by_default,
+            cells: (0..FAULTS.len()).map(|class| self.cell(runs, mechanism, class)).collect(),
+            events_percent: percent_increase(&fault_free, |run| run.events),
+            time_percent: percent_increase(&fault_free, |run| run.response_time_us),
+        }
+    }
+
+    fn cell(&self, runs: &[Played], mechanism: usize, class: usize) -> Cell {
+        let pairs = self.pairs(runs, mechanism, column_of(class));
+        Cell {
+            class: FAULTS[class].name,
+            with: pairs.iter().map(|pair| pair.with.impact_score).sum(),
+            without: pairs.iter().map(|pair| pair.without.impact_score).sum(),
+            effect: Comparison::of(&pairs).effect(),
+        }
     }
 }
 
@@ -357,42 +456,57 @@ pub struct Playing {
     losses: BadRequestCounts,
     contract: Contract,
     end: Instant,
-    on_time: Span,
+    /// The latency above which a request counts as slow.
+    slo: Span,
 }
 
 impl Playing {
     /// Advances by `slice` of simulated time, or to the next event if that is later. Returns the
     /// result once the run is over.
     pub fn work(&mut self, slice: Span) -> Option<Run> {
-        let (world, impact, end) = (self.trial.world(), &mut self.impact, self.end);
-        let next = world.next_at().map_or(end, |at| at.max(world.now() + slice).min(end));
-        self.trial.run(next, |record, signals| {
-            impact.hear(record, signals);
+        let world = self.trial.world();
+        // Skip idle time, so that each call processes at least one event.
+        let stop_at = match world.next_at() {
+            Some(next_event) => next_event.max(world.now() + slice).min(self.end),
+            None => self.end,
+        };
+        self.trial.run(stop_at, |record, signals| {
+            self.impact.hear(record, signals);
             self.history.observe(record);
             if let Some(request) = self.history.just_completed() {
                 self.losses.add(request, record.at, self.contract);
             }
             ControlFlow::Continue(())
         });
-        if next < end {
+        if stop_at < self.end {
             return None;
         }
-        impact.close(self.trial.oracles().truth(), (end, self.on_time));
-        let mut losses = self.losses;
-        self.history.open().for_each(|request| losses.add_in_flight(request, end, self.on_time));
-        let verdicts = self.trial.oracles().verdicts(end);
-        let violated = || verdicts.iter().filter(|v| v.state != State::Held || v.count > 0);
-        let is_safety =
-            |v: &Verdict| display_names::for_property(v.property).category() == Category::Safety;
-        Some(Run {
-            is_unsafe: violated().any(is_safety),
-            stalled: violated().any(|verdict| verdict.grade == Severity::Stall),
-            losses,
-            impact_score: u64::from(impact.weight()),
-            events: self.trial.world().events(),
-            response_time_us: impact.answer_time().0,
-        })
+        Some(self.finish())
     }
+
+    fn finish(&mut self) -> Run {
+        self.impact.close(self.trial.oracles().truth(), (self.end, self.slo));
+        let mut losses = self.losses;
+        for request in self.history.open() {
+            losses.add_in_flight(request, self.end, self.slo);
+        }
+
+        // Keep every property that failed at some point, even if it holds again at the end.
+        let mut violated = self.trial.oracles().verdicts(self.end);
+        violated.retain(|verdict| verdict.state != State::Held || verdict.count > 0);
+        Run {
+            is_unsafe: violated.iter().any(is_about_safety),
+            stalled: violated.iter().any(|verdict| verdict.grade == Severity::Stall),
+            losses,
+            impact_score: u64::from(self.impact.weight()),
+            events: self.trial.world().events(),
+            response_time_us: self.impact.answer_time().0,
+        }
+    }
+}
+
+fn is_about_safety(verdict: &Verdict) -> bool {
+    display_names::for_property(verdict.property).category() == Category::Safety
 }
 
 /// Computes the table of each mechanism's effect on each failure class, for one protocol.
@@ -404,11 +518,10 @@ pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, R
     Ok(runs.lines(&runs.run_all()))
 }
 
-/// Adds a fault of `class` to the base scenario. The seed selects which kind of fault within the
-/// class. Returns `None` if the fault does not apply to the protocol.
-fn with_fault(base: &Scenario, class: &Class, seed: usize, target: &Target) -> Option<Scenario> {
-    let variant: &Variant = &class.variants[seed % class.variants.len()];
-    let fault = (variant.make)(target, base.nodes);
+/// Adds a fault to the base scenario: the variant at index `variant` of `class`. Returns `None` if
+/// the fault does not apply to the protocol.
+fn with_fault(base: &Scenario, class: &Class, variant: usize, target: &Target) -> Option<Scenario> {
+    let fault = (class.variants[variant].make)(target, base.nodes);
     let mut scenario = base.clone();
     if class.name == overload::OVERLOAD.name {
         scenario = with_queues(scenario);
@@ -424,9 +537,15 @@ fn with_queues(mut scenario: Scenario) -> Scenario {
     scenario
 }
 
-/// Returns the percentage by which `one` exceeds `other`. It is negative if `one` is smaller.
-fn percent_increase((one, other): (u64, u64)) -> i64 {
-    if other == 0 { 100 * one.min(1) as i64 } else { one as i64 * 100 / other as i64 - 100 }
+/// Returns the percentage by which the mechanism increases the total of `measure` over the pairs.
+/// It is negative for a decrease, and any increase from zero counts as 100.
+fn percent_increase(pairs: &[Pair], measure: fn(&Run) -> u64) -> i64 {
+    let with: u64 = pairs.iter().map(|pair| measure(&pair.with)).sum();
+    let without: u64 = pairs.iter().map(|pair| measure(&pair.without)).sum();
+    if without == 0 {
+        return if with == 0 { 0 } else { 100 };
+    }
+    with as i64 * 100 / without as i64 - 100
 }
 
 #[cfg(test)]

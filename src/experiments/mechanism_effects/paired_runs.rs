@@ -2,6 +2,10 @@
 //!
 //! Any change perturbs the timing of a run, so one pair of runs can differ by chance. A difference
 //! counts as a finding only if several pairs agree.
+//!
+//! The two runs of a pair have the same fault and seed. `Difference::of` compares one metric over
+//! all pairs, and finds a trend if the totals differ clearly and the pairs agree.
+//! `Comparison::effect` then rates the mechanism by the most serious metric that has a trend.
 
 use serde::Serialize;
 
@@ -16,6 +20,12 @@ const AGREEING_PAIRS_MIN: usize = 3;
 /// Number of extra pairs of runs that must show a mechanism's effect, beyond `AGREEING_PAIRS_MIN`,
 /// for each pair that shows the opposite effect.
 const PAIRS_PER_CONTRADICTION: usize = 4;
+/// The percentage by which the totals over all pairs must differ for a trend.
+const TOTAL_GAP_PERCENT: u64 = 20;
+/// The percentage by which the two runs of a pair must differ for the pair to show an effect.
+const PAIR_GAP_PERCENT: u64 = 25;
+/// Like `PAIR_GAP_PERCENT`, for an effect that is limited to one fault variant.
+const VARIANT_GAP_PERCENT: u64 = 75;
 
 /// A quantity measured in each run. The variants are ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -102,31 +112,23 @@ pub(crate) struct Difference {
 
 impl Difference {
     fn of(metric: Metric, pairs: &[Pair]) -> Difference {
-        let values = |pair: &Pair| (metric.of(pair.with), metric.of(pair.without));
-        let lowers =
-            |pair: &Pair, percent| metric.is_below(values(pair).0, values(pair).1, percent);
-        let raises =
-            |pair: &Pair, percent| metric.is_below(values(pair).1, values(pair).0, percent);
-        let better = pairs.iter().filter(|pair| lowers(pair, 25)).count();
-        let worse = pairs.iter().filter(|pair| raises(pair, 25)).count();
-        let with = pairs.iter().map(|pair| values(pair).0).sum();
-        let without = pairs.iter().map(|pair| values(pair).1).sum();
-        // An effect that is limited to one fault variant is diluted in the total. So also accept it
-        // if a variant has at least two pairs of runs (mechanism on and off), and the measured
-        // value differs by over 75% in each pair.
-        let in_one_variant = |differs: &dyn Fn(&Pair, u64) -> bool| {
-            pairs.iter().any(|first| {
-                let mut same = pairs.iter().filter(|pair| pair.variant == first.variant);
-                same.clone().count() >= 2 && same.all(|pair| differs(pair, 75))
-            })
+        let with = pairs.iter().map(|pair| metric.of(pair.with)).sum();
+        let without = pairs.iter().map(|pair| metric.of(pair.without)).sum();
+
+        let lowers = |pair: &Pair, percent| {
+            metric.is_below(metric.of(pair.with), metric.of(pair.without), percent)
         };
-        let agree = |these: usize, opposite: usize, differs: &dyn Fn(&Pair, u64) -> bool| {
-            these >= AGREEING_PAIRS_MIN + PAIRS_PER_CONTRADICTION * opposite
-                || opposite == 0 && in_one_variant(differs)
+        let raises = |pair: &Pair, percent| {
+            metric.is_below(metric.of(pair.without), metric.of(pair.with), percent)
         };
-        let trend = if metric.is_below(with, without, 20) && agree(better, worse, &lowers) {
+        let better = pairs.iter().filter(|pair| lowers(pair, PAIR_GAP_PERCENT)).count();
+        let worse = pairs.iter().filter(|pair| raises(pair, PAIR_GAP_PERCENT)).count();
+
+        let is_total_lower = metric.is_below(with, without, TOTAL_GAP_PERCENT);
+        let is_total_higher = metric.is_below(without, with, TOTAL_GAP_PERCENT);
+        let trend = if is_total_lower && is_consistent(pairs, better, worse, &lowers) {
             Trend::Better
-        } else if metric.is_below(without, with, 20) && agree(worse, better, &raises) {
+        } else if is_total_higher && is_consistent(pairs, worse, better, &raises) {
             Trend::Worse
         } else if better + worse > 0 {
             Trend::Inconclusive
@@ -140,6 +142,28 @@ impl Difference {
     pub(crate) const fn is_significant(&self) -> bool {
         matches!(self.trend, Trend::Better | Trend::Worse)
     }
+}
+
+/// Returns whether enough pairs show an effect, given the numbers of pairs that show it and that
+/// show the opposite. `has_effect` tells whether a pair shows it by more than a given percentage.
+fn is_consistent(
+    pairs: &[Pair],
+    agreeing: usize,
+    contradicting: usize,
+    has_effect: &dyn Fn(&Pair, u64) -> bool,
+) -> bool {
+    if agreeing >= AGREEING_PAIRS_MIN + PAIRS_PER_CONTRADICTION * contradicting {
+        return true;
+    }
+    if contradicting > 0 {
+        return false;
+    }
+    // An effect that is limited to one fault variant is diluted in the total. So also accept it if
+    // a variant has at least two pairs of runs, and the effect is large in each of them.
+    pairs.iter().map(|pair| pair.variant).any(|variant| {
+        let of_variant = || pairs.iter().filter(move |pair| pair.variant == variant);
+        of_variant().count() >= 2 && of_variant().all(|pair| has_effect(pair, VARIANT_GAP_PERCENT))
+    })
 }
 
 /// The effect of one mechanism on one failure class.
@@ -170,21 +194,26 @@ impl Comparison {
 
     /// Classifies the overall effect of the mechanism on the failure class.
     pub(super) fn effect(&self) -> Effect {
-        let Some(finding) = self.main_difference() else {
+        let Some(main) = self.main_difference() else {
             return if self.is_harmless() { Effect::Harmless } else { Effect::None };
         };
-        // Add up failed and slow requests. A mechanism that only turns failures into slow requests
-        // is then rated as reducing the harm (`Helps`), not removing it (`Contains`).
-        let [.., failed, slow] = &self.differences;
-        let (with, without) = match finding.metric {
-            Metric::UnsafeRuns => (finding.with, finding.without),
-            _ => (finding.with + failed.with + slow.with, failed.without + slow.without),
-        };
-        match finding.trend {
-            Trend::Worse => Effect::Worsens,
-            _ if with * 4 <= without.max(finding.without) => Effect::Contains,
-            _ => Effect::Helps,
+        if main.trend == Trend::Worse {
+            return Effect::Worsens;
         }
+
+        let mut harm_with = main.with;
+        let mut harm_without = main.without;
+        if main.metric != Metric::UnsafeRuns {
+            // Unless safety is at stake, also count the failed and slow requests that remain with
+            // the mechanism. One that only turns failures into slow requests is then rated as
+            // reducing the harm (`Helps`), not removing it (`Contains`). The harm without the
+            // mechanism is the larger of the main metric and the total of such requests.
+            let [.., failed, slow] = &self.differences;
+            harm_with += failed.with + slow.with;
+            harm_without = harm_without.max(failed.without + slow.without);
+        }
+        let removes_three_quarters = harm_with * 4 <= harm_without;
+        if removes_three_quarters { Effect::Contains } else { Effect::Helps }
     }
 }
 

@@ -1,5 +1,9 @@
 //! The beta-factor model: availability of a majority quorum under common-cause failures.
+//!
+//! Each server is down for a fraction `unavailable` of the time. A share `beta` of that downtime
+//! has a common cause, which takes all servers down together. The rest is independent.
 
+use super::power;
 use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the reference values, shown next to the measured results.
@@ -20,10 +24,13 @@ const REFERENCE_VALUES: [(u16, f64, f64); 6] = [
 
 /// Returns the reference value for a configuration, if there is one.
 pub fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
-    let close = |a: f64, b: f64| (a - b).abs() < 1e-9;
-    let (.., share) = REFERENCE_VALUES
-        .iter()
-        .find(|of| of.0 == servers && close(of.1, beta) && close(unavailable, 0.01))?;
+    let is_close = |a: f64, b: f64| (a - b).abs() < 1e-9;
+    if !is_close(unavailable, 0.01) {
+        return None;
+    }
+    let (.., share) = REFERENCE_VALUES.iter().find(|(stated_servers, stated_beta, _)| {
+        *stated_servers == servers && is_close(*stated_beta, beta)
+    })?;
     Some(Row(vec![
         ("servers", Cell::Whole(u64::from(servers))),
         ("beta", Cell::Number(beta)),
@@ -34,19 +41,25 @@ pub fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
 /// Returns the fraction of time for which no majority is up, if each server is down for a fraction
 /// `unavailable` of the time and a share `beta` of that has a common cause.
 pub fn unavailability(servers: u16, unavailable: f64, beta: f64) -> f64 {
-    let (common, own) = (unavailable * beta, unavailable * (1.0 - beta));
-    let lost = u64::from(servers / 2 + 1);
-    let tolerated = u64::from(servers) - lost;
-    // Compute the probability that independent failures alone leave no majority: the sum of the
-    // binomial probabilities of `k` failures, for each `k` above `tolerated`.
-    let few = (tolerated + 1..=u64::from(servers)).map(|k| binomial(u64::from(servers), k, own));
-    common + (1.0 - common) * few.sum::<f64>()
+    let common = unavailable * beta;
+    let independent = unavailable * (1.0 - beta);
+    let servers = u64::from(servers);
+    let majority = servers / 2 + 1;
+    let tolerated = servers - majority;
+
+    // The probability that independent failures alone leave no majority.
+    let too_many_down: f64 =
+        (tolerated + 1..=servers).map(|down| binomial(servers, down, independent)).sum();
+    // Either the common cause takes every server down, or it does not and too many fail on their
+    // own.
+    common + (1.0 - common) * too_many_down
 }
 
+/// Returns the probability that exactly `k` of `n` independent events happen, if each has
+/// probability `p`.
 fn binomial(n: u64, k: u64, p: f64) -> f64 {
-    let choose = (1..=k).fold(1.0, |c, j| c * (n - k + j) as f64 / j as f64);
-    let power = |base: f64, times: u64| (0..times).fold(1.0, |product, _| product * base);
-    choose * power(p, k) * power(1.0 - p, n - k)
+    let n_choose_k = (1..=k).fold(1.0, |product, j| product * (n - k + j) as f64 / j as f64);
+    n_choose_k * power(p, k) * power(1.0 - p, n - k)
 }
 
 #[cfg(test)]

@@ -21,3 +21,15 @@ pub struct Published {
     /// The figures, with the same column names as the measurement.
     pub rows: Vec<Row>,
 }
+
+impl Published {
+    /// Returns these figures, or `None` if there are no rows.
+    pub(crate) fn if_any(source: &'static str, rows: Vec<Row>) -> Option<Published> {
+        if rows.is_empty() { None } else { Some(Published { source, rows }) }
+    }
+}
+
+/// Computes a power by repeated multiplication, which gives the same result on every machine.
+fn power(base: f64, exponent: u64) -> f64 {
+    (0..exponent).fold(1.0, |product, _| product * base)
+}

@@ -33,9 +33,9 @@ const DOWNTIME_ROWS: [(Bounds, [f64; 9]); 7] = [
 /// Returns the Raft paper's measurements for a range of election timeouts, if it has any.
 pub fn line(timeout_ms: Bounds) -> Option<Row> {
     let (_, numbers) = DOWNTIME_ROWS.iter().find(|(range, _)| *range == timeout_ms)?;
-    let range = format!("{}..{}", timeout_ms.0, timeout_ms.1);
-    let mut row = Row(vec![("timeout_ms", Cell::Text(range))]);
-    let known = |number: f64| if number > 0.0 { Cell::Number(number) } else { Cell::Unknown };
-    row.0.extend(COLUMNS.into_iter().zip(numbers.map(known)));
+    let (low, high) = timeout_ms;
+    let mut row = Row(vec![("timeout_ms", Cell::Text(format!("{low}..{high}")))]);
+    let cell = |number: f64| if number > 0.0 { Cell::Number(number) } else { Cell::Unknown };
+    row.0.extend(COLUMNS.into_iter().zip(numbers.map(cell)));
     Some(row)
 }

@@ -1,4 +1,12 @@
 //! Published results for rumour mongering (epidemic dissemination).
+//!
+//! A *site* (node) that has a new update pushes it to a random site in each cycle, until it loses
+//! interest. The paper varies two rules, with a parameter `k`:
+//!
+//! - With *feedback*, only contacts with sites that already have the update reduce interest. A
+//!   *blind* site counts every contact.
+//! - With a *counter*, a site stops after `k` such contacts. With a *coin*, it stops after each
+//!   with probability `1/k`.
 
 use crate::experiments::harness::table::{Cell, Row};
 
@@ -7,35 +15,44 @@ pub const SOURCE: &str = "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgi
     Terry, Epidemic algorithms for replicated database maintenance, PODC 1987, tables 1 (feedback \
     and counter) and 2 (blind and coin): push, 1,000 sites.";
 
-/// A table from the paper, with one row for each k from 1 to 5. The columns are the residue
-/// (fraction of sites never reached), the messages per site, and the cycle in which the last site
-/// receives the update.
-type PaperTable = [(f64, f64, f64); 5];
+/// A table from the paper, with one row for each k from 1 to 5.
+type PaperTable = [PaperRow; 5];
+
+#[derive(Clone, Copy)]
+struct PaperRow {
+    /// The fraction of sites never reached.
+    residue: f64,
+    /// The messages per site.
+    traffic: f64,
+    /// The cycle in which the last site receives the update.
+    t_last: f64,
+}
 
 const FEEDBACK_COUNTER: PaperTable = [
-    (0.18, 1.7, 16.8),
-    (0.037, 3.3, 16.9),
-    (0.011, 4.5, 17.4),
-    (0.0036, 5.6, 17.5),
-    (0.0012, 6.7, 17.7),
+    PaperRow { residue: 0.18, traffic: 1.7, t_last: 16.8 },
+    PaperRow { residue: 0.037, traffic: 3.3, t_last: 16.9 },
+    PaperRow { residue: 0.011, traffic: 4.5, t_last: 17.4 },
+    PaperRow { residue: 0.0036, traffic: 5.6, t_last: 17.5 },
+    PaperRow { residue: 0.0012, traffic: 6.7, t_last: 17.7 },
 ];
 const BLIND_COIN: PaperTable = [
-    (0.96, 0.04, 38.0),
-    (0.20, 1.6, 33.0),
-    (0.060, 2.8, 32.0),
-    (0.021, 3.9, 32.0),
-    (0.008, 4.9, 32.0),
+    PaperRow { residue: 0.96, traffic: 0.04, t_last: 38.0 },
+    PaperRow { residue: 0.20, traffic: 1.6, t_last: 33.0 },
+    PaperRow { residue: 0.060, traffic: 2.8, t_last: 32.0 },
+    PaperRow { residue: 0.021, traffic: 3.9, t_last: 32.0 },
+    PaperRow { residue: 0.008, traffic: 4.9, t_last: 32.0 },
 ];
 
 /// Returns the row of Demers et al.'s tables for push rumour mongering with these parameters, if
 /// there is one.
 pub fn line(feedback: bool, counter: bool, k: u64) -> Option<Row> {
-    let lines = match (feedback, counter) {
+    let table = match (feedback, counter) {
         (true, true) => FEEDBACK_COUNTER,
         (false, false) => BLIND_COIN,
         _ => return None,
     };
-    let (residue, traffic, t_last) = *lines.get(usize::try_from(k.checked_sub(1)?).ok()?)?;
+    let index = usize::try_from(k.checked_sub(1)?).ok()?;
+    let PaperRow { residue, traffic, t_last } = *table.get(index)?;
     Some(Row(vec![
         ("sites", Cell::Whole(1_000)),
         ("k", Cell::Whole(k)),

@@ -1,5 +1,6 @@
 //! Published split-vote probabilities for Raft elections.
 
+use super::power;
 use crate::experiments::harness::parameter::Bounds;
 use crate::experiments::harness::table::{Cell, Row};
 
@@ -8,16 +9,23 @@ pub const SOURCE: &str = "Ongaro, Consensus: bridging theory and practice, disse
     2014, section 9.2: the formula. For 5 servers and latencies of 0.1..0.2, the text gives \
         about 16% with one failed server and 40% with two.";
 
-/// Values stated in the dissertation: servers, failed servers, latency and split-vote probability.
-const REFERENCE_VALUES: [(u64, u64, Bounds, f64); 2] =
-    [(5, 1, (0.1, 0.2), 0.16), (5, 2, (0.1, 0.2), 0.40)];
+/// The cluster size for which the dissertation states values.
+const STATED_SERVERS: u64 = 5;
+/// The range of latencies for which the dissertation states values.
+const STATED_LATENCY: Bounds = (0.1, 0.2);
 
 /// Returns the split-vote probability that Ongaro's dissertation states for a configuration, if
 /// any.
 pub fn stated(servers: u64, failed: u64, latency: Bounds) -> Option<Row> {
-    let known = |of: &&(u64, u64, Bounds, f64)| (of.0, of.1, of.2) == (servers, failed, latency);
-    let (.., share) = REFERENCE_VALUES.iter().find(known)?;
-    Some(Row(vec![("p_split", Cell::Number(*share))]))
+    if servers != STATED_SERVERS || latency != STATED_LATENCY {
+        return None;
+    }
+    let probability = match failed {
+        1 => 0.16,
+        2 => 0.40,
+        _ => return None,
+    };
+    Some(Row(vec![("p_split", Cell::Number(probability))]))
 }
 
 /// Returns the probability of a split vote with a fixed latency (Ongaro's dissertation, §9.2). The
@@ -30,20 +38,22 @@ pub fn chance(servers: u64, failed: u64, latency: f64) -> f64 {
     if up <= servers / 2 {
         return 1.0; // Without a majority, no candidate can win.
     }
+    // The smallest number of candidates that splits the vote. Each rival votes for itself, so with
+    // `c` candidates the first gets at most `up - c + 1` votes. It loses if that is no more than
+    // `servers / 2`.
     let candidates = up - servers / 2 + 1;
     if candidates > up {
         return 0.0; // One server alone is its own majority.
     }
-    let term = |k: u64| {
-        let choose = (1..k).fold(1.0, |c, j| c * (up - j + 1) as f64 / j as f64);
-        choose * power(latency, k - 1) * power(1.0 - latency, up - k + 1)
-    };
-    (candidates..=up).map(term).sum::<f64>() + power(latency, up)
+    // The formula is the upper tail of a binomial distribution. Its last term, `latency^up`, is
+    // added separately.
+    (candidates..=up).map(|k| summand(up, k, latency)).sum::<f64>() + power(latency, up)
 }
 
-/// Computes a power by repeated multiplication, which gives the same result on every machine.
-fn power(base: f64, exponent: u64) -> f64 {
-    (0..exponent).fold(1.0, |product, _| product * base)
+/// Returns term `k` of the formula's sum: `C(up, k-1) × latency^(k-1) × (1 - latency)^(up-k+1)`.
+fn summand(up: u64, k: u64, latency: f64) -> f64 {
+    let coefficient = (1..k).fold(1.0, |product, j| product * (up - j + 1) as f64 / j as f64);
+    coefficient * power(latency, k - 1) * power(1.0 - latency, up - k + 1)
 }
 
 #[cfg(test)]

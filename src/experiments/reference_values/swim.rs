@@ -9,16 +9,20 @@ pub const SOURCE: &str = "Das, Gupta and Motivala, SWIM, DSN 2002: a crashed mem
 /// other member probes one random member per period.
 pub fn first_detection(members: u64) -> f64 {
     let others = (members - 1) as f64;
+    // One member misses the crashed one with probability `1 - 1/others`, and all of them with that
+    // to the power of `others`. The expected wait is the reciprocal of the chance that any probes
+    // it.
     1.0 / (1.0 - libm::pow(1.0 - 1.0 / others, others))
 }
 
 /// Returns the probability that a probe of a live member gets no ack, if each message is lost with
-/// probability `loss`. A direct probe takes two messages and each indirect probe takes four.
+/// probability `loss`. The direct probe (a ping and an ack) must fail, and so must the indirect
+/// probe through each of the `helpers`, which takes four messages.
 pub fn unanswered(loss: f64, helpers: u64) -> f64 {
     let arrives = 1.0 - loss;
-    let direct = 1.0 - arrives * arrives;
-    let through = 1.0 - arrives * arrives * arrives * arrives;
-    (0..helpers).fold(direct, |chance, _| chance * through)
+    let direct_fails = 1.0 - arrives * arrives;
+    let indirect_fails = 1.0 - arrives * arrives * arrives * arrives;
+    (0..helpers).fold(direct_fails, |all_fail, _| all_fail * indirect_fails)
 }
 
 #[cfg(test)]

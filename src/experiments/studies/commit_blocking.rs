@@ -6,6 +6,10 @@
 //! crashes in between (Bernstein, Hadzilacos and Goodman 1987, chapter 7). With cooperative
 //! termination, a transaction stays blocked only if *every* participant is in doubt: one that knows
 //! the outcome, or has not voted, can resolve it. Three-phase commit does not block in this setup.
+//!
+//! A participant is *in doubt* from its YES vote until it learns the outcome, which is exactly
+//! while it holds its lock. With *cooperative termination*, it asks the other participants as well
+//! as the coordinator.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -58,8 +62,10 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
-/// The earliest crash time of the coordinator, and the maximum random delay added to it.
-const CRASH_WINDOW: (Span, Span) = (Span::millis(700), Span::millis(300));
+/// The earliest crash time of the coordinator.
+const CRASH_EARLIEST: Span = Span::millis(700);
+/// The maximum random delay that is added to the crash time.
+const CRASH_DELAY_MAX: Span = Span::millis(300);
 /// How long a run continues after the coordinator restarts.
 const RUN_AFTER_RESTART: Span = Span::millis(700);
 
@@ -68,6 +74,20 @@ const RUN_AFTER_RESTART: Span = Span::millis(700);
 struct LockPeriod {
     from: Instant,
     until: Option<Instant>,
+}
+
+impl LockPeriod {
+    fn contains(self, at: Instant) -> bool {
+        self.from <= at && self.until.is_none_or(|until| until > at)
+    }
+}
+
+/// The numbers of a transaction's participants that were in doubt when the coordinator crashed, and
+/// when it restarted.
+#[derive(Default)]
+struct InDoubt {
+    at_crash: usize,
+    at_restart: usize,
 }
 
 /// Counts of blocked transactions and lock hold times in one run.
@@ -90,7 +110,7 @@ struct Tally {
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let participants = settings.whole("participants") as u16;
     let outage = Span::millis(settings.whole("outage_ms"));
-    let loss = Rate::from_share(settings.number("loss").unwrap_or(0.0))?;
+    let loss = Rate::from_share(settings.float("loss"))?;
     let mut rows = Vec::new();
     for (name, protocol) in protocols() {
         let scenario = scenario(protocol, participants + 1, outage, loss);
@@ -101,18 +121,22 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
 }
 
 fn protocols() -> [(&'static str, ProtocolSpec); 3] {
-    let two = |cooperative| {
+    let two_phase = |cooperative| {
         ProtocolSpec::TwoPhaseCommit(TwoPhaseCommitSpec {
             cooperative,
             ..TwoPhaseCommitSpec::default()
         })
     };
-    let three = ProtocolSpec::ThreePhaseCommit(ThreePhaseCommitSpec::default());
-    [("two-phase", two(false)), ("two-phase, cooperative", two(true)), ("three-phase", three)]
+    let three_phase = ProtocolSpec::ThreePhaseCommit(ThreePhaseCommitSpec::default());
+    [
+        ("two-phase", two_phase(false)),
+        ("two-phase, cooperative", two_phase(true)),
+        ("three-phase", three_phase),
+    ]
 }
 
 fn scenario(protocol: ProtocolSpec, nodes: u16, outage: Span, loss: Rate) -> Scenario {
-    let calls = RegisterSpec {
+    let workload = RegisterSpec {
         clients: 3,
         rate_per_second: 60,
         // Enough keys that transactions practically never conflict.
@@ -121,60 +145,63 @@ fn scenario(protocol: ProtocolSpec, nodes: u16, outage: Span, loss: Rate) -> Sce
         ..RegisterSpec::default()
     };
     let latency = LatencySpec::Uniform(SpanRange::millis(5, 10));
-    let stop = FaultSpec::CrashRecovery {
+    let crash = FaultSpec::CrashRecovery {
         node: Target::Leader,
         disk: CrashDurability::Durable,
         down: outage,
     };
     Scenario {
-        workload: WorkloadSpec::Register(calls),
+        workload: WorkloadSpec::Register(workload),
         network: NetworkSpec { latency, loss, ..NetworkSpec::default() },
         faults: vec![PlannedFault {
             id: "stop".to_owned(),
-            at: CRASH_WINDOW.0,
+            at: CRASH_EARLIEST,
             until: None,
-            fault: stop,
+            fault: crash,
         }],
-        until: CRASH_WINDOW.0 + CRASH_WINDOW.1 + outage + RUN_AFTER_RESTART,
+        until: CRASH_EARLIEST + CRASH_DELAY_MAX + outage + RUN_AFTER_RESTART,
         ..Scenario::plain("the coordinator stops", protocol, nodes)
     }
 }
 
+/// Runs one trial. The seed also shifts the time of the crash.
 fn run(scenario: &Scenario, seed: u64, participants: u16) -> Tally {
     let mut scenario = scenario.clone();
-    let later =
-        KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=CRASH_WINDOW.1));
-    scenario.faults[0].at = CRASH_WINDOW.0 + later;
-    let mut watch = LockObserver::default();
+    let delay =
+        KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=CRASH_DELAY_MAX));
+    scenario.faults[0].at = CRASH_EARLIEST + delay;
+    let mut observer = LockObserver::default();
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
     trial.run(Instant(scenario.until.0), |record, _| {
-        watch.observe(record);
+        observer.observe(record);
         ControlFlow::Continue(())
     });
-    watch.tally(usize::from(participants))
+    observer.tally(usize::from(participants))
 }
 
 /// Records lock hold periods and the coordinator's crash and restart times.
 #[derive(Debug, Default)]
 struct LockObserver {
-    holds: BTreeMap<(CallId, Address), LockPeriod>,
+    /// The lock of each transaction on each participant.
+    locks: BTreeMap<(CallId, Address), LockPeriod>,
     crashed_at: Option<Instant>,
     restarted_at: Option<Instant>,
 }
 
 impl LockObserver {
     fn observe(&mut self, record: &Record) {
-        let Some(who) = record.who else { return };
+        let Some(node) = record.who else { return };
         match record.what {
             EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
-                let hold = LockPeriod { from: record.at, until: None };
-                self.holds.entry((transaction, who)).or_insert(hold);
+                let lock = LockPeriod { from: record.at, until: None };
+                self.locks.entry((transaction, node)).or_insert(lock);
             }
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
-                if let Some(hold) = self.holds.get_mut(&(transaction, who)) {
-                    hold.until.get_or_insert(record.at);
+                if let Some(lock) = self.locks.get_mut(&(transaction, node)) {
+                    lock.until.get_or_insert(record.at);
                 }
             }
+            // Only the coordinator crashes, so there is no need to check the node.
             EventKind::Life(ProcessState::Down) => self.crashed_at = Some(record.at),
             EventKind::Life(ProcessState::Up) => self.restarted_at = Some(record.at),
             _ => {}
@@ -186,47 +213,57 @@ impl LockObserver {
         let (Some(crashed_at), Some(restarted_at)) = (self.crashed_at, self.restarted_at) else {
             return tally;
         };
-        let held_at = |hold: &LockPeriod, at: Instant| {
-            hold.from <= at && hold.until.is_none_or(|until| until > at)
-        };
-        let mut transactions: BTreeMap<CallId, (bool, usize)> = BTreeMap::new();
-        for ((transaction, _), hold) in &self.holds {
-            let entry = transactions.entry(*transaction).or_default();
-            entry.0 |= held_at(hold, crashed_at);
-            entry.1 += usize::from(held_at(hold, restarted_at));
-            match hold.until {
-                Some(until) if until <= crashed_at => {
-                    tally.normal_hold_times.push(until.since(hold.from));
-                }
-                Some(until) if held_at(hold, restarted_at) => {
-                    tally.release_delays.push(until.since(restarted_at));
-                }
-                _ => {}
+
+        let mut transactions: BTreeMap<CallId, InDoubt> = BTreeMap::new();
+        for ((transaction, _), lock) in &self.locks {
+            let in_doubt = transactions.entry(*transaction).or_default();
+            if lock.contains(crashed_at) {
+                in_doubt.at_crash += 1;
+            }
+            if lock.contains(restarted_at) {
+                in_doubt.at_restart += 1;
+            }
+
+            let Some(released_at) = lock.until else { continue };
+            if released_at <= crashed_at {
+                tally.normal_hold_times.push(released_at.since(lock.from));
+            } else if lock.contains(restarted_at) {
+                tally.release_delays.push(released_at.since(restarted_at));
             }
         }
-        tally.in_doubt = transactions.values().filter(|t| t.0 || t.1 > 0).count() as u64;
-        tally.blocked = transactions.values().filter(|t| t.1 > 0).count() as u64;
-        tally.all_in_doubt = transactions.values().filter(|t| t.1 == participants).count() as u64;
+
+        for InDoubt { at_crash, at_restart } in transactions.into_values() {
+            if at_crash > 0 || at_restart > 0 {
+                tally.in_doubt += 1;
+            }
+            if at_restart > 0 {
+                tally.blocked += 1;
+            }
+            if at_restart == participants {
+                tally.all_in_doubt += 1;
+            }
+        }
         tally
     }
 }
 
 fn row(name: &str, tallies: &[Tally]) -> Row {
-    let sum = |of: fn(&Tally) -> u64| tallies.iter().map(of).sum::<u64>();
-    let sample = |of: fn(&Tally) -> &Vec<Span>| {
-        Sample::new(tallies.iter().flat_map(of).map(|span| Some(*span)))
+    let sum = |field: fn(&Tally) -> u64| tallies.iter().map(field).sum::<u64>();
+    let sample = |field: fn(&Tally) -> &Vec<Span>| {
+        Sample::new(tallies.iter().flat_map(field).map(|span| Some(*span)))
     };
-    let (usual, beyond) =
-        (sample(|tally| &tally.normal_hold_times), sample(|tally| &tally.release_delays));
-    let millis = |span: Option<Span>| Cell::from(span.map(Span::as_millis_f64));
+    let hold_times = sample(|tally| &tally.normal_hold_times);
+    let release_delays = sample(|tally| &tally.release_delays);
     Row(vec![
         ("protocol", Cell::Text(name.to_owned())),
+        // The text output shows the columns `struck` and `helpless` as `in_doubt` and
+        // `all_in_doubt`.
         ("struck", Cell::Whole(sum(|tally| tally.in_doubt))),
         ("blocked", Cell::Whole(sum(|tally| tally.blocked))),
         ("helpless", Cell::Whole(sum(|tally| tally.all_in_doubt))),
-        ("hold_min_ms", millis(usual.min())),
-        ("hold_median_ms", millis(usual.percentile(50))),
-        ("freed_median_ms", millis(beyond.percentile(50))),
-        ("freed_max_ms", millis(beyond.max())),
+        ("hold_min_ms", Cell::millis(hold_times.min())),
+        ("hold_median_ms", Cell::millis(hold_times.percentile(50))),
+        ("freed_median_ms", Cell::millis(release_delays.percentile(50))),
+        ("freed_max_ms", Cell::millis(release_delays.max())),
     ])
 }

@@ -5,6 +5,8 @@
 //! independent. Each trial samples which servers are down, runs Raft without them, and checks
 //! whether a request gets a response. The analytical result is shown for comparison.
 
+use std::ops::ControlFlow;
+
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
 use crate::experiments::harness::statistics::share;
 use crate::experiments::harness::table::{Cell, Row};
@@ -55,35 +57,35 @@ const RESPONSE_DEADLINE: Span = Span::secs(10);
 /// that no two draws share a key.
 const COMMON_CAUSE_KEY: u64 = 64;
 
-#[expect(clippy::unnecessary_wraps, reason = "what every experiment returns")]
+#[expect(clippy::unnecessary_wraps, reason = "`Experiment::measure` has this signature")]
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let unavailable = settings.number("unavailable").expect("it is a number and no word");
-    let (mut rows, mut stated) = (Vec::new(), Vec::new());
-    for beta in settings.numbers("beta") {
-        for servers in settings.wholes("servers") {
-            let servers = *servers as u16;
-            let results = trials.run(|seed| {
-                is_available(servers, sample_down_servers(servers, unavailable, *beta, seed), seed)
-            });
-            let failed = results.iter().filter(|serves| !**serves).count() as u64;
-            let (measured, stderr) = share(failed, trials.count);
-            rows.push(Row(vec![
-                ("servers", Cell::Whole(u64::from(servers))),
-                ("beta", Cell::Number(*beta)),
-                ("trials", Cell::Whole(trials.count)),
-                ("unavailability_ppm", Cell::Number(measured * 1e6)),
-                ("stderr_ppm", Cell::Number(stderr * 1e6)),
-                (
-                    "formula_ppm",
-                    Cell::Number(published::unavailability(servers, unavailable, *beta) * 1e6),
-                ),
-            ]));
-            stated.extend(published::stated(servers, unavailable, *beta));
+    let unavailable = settings.float("unavailable");
+    let mut rows = Vec::new();
+    let mut published_rows = Vec::new();
+    for &beta in settings.numbers("beta") {
+        for &servers in settings.wholes("servers") {
+            rows.push(measure_row(servers as u16, unavailable, beta, trials));
+            published_rows.extend(published::stated(servers as u16, unavailable, beta));
         }
     }
-    let published =
-        (!stated.is_empty()).then_some(Published { source: published::SOURCE, rows: stated });
-    Ok(Measured { rows, published })
+    Ok(Measured { rows, published: Published::if_any(published::SOURCE, published_rows) })
+}
+
+fn measure_row(servers: u16, unavailable: f64, beta: f64, trials: &Trials) -> Row {
+    let outages = trials.count_true(|seed| {
+        let down = sample_down_servers(servers, unavailable, beta, seed);
+        !is_available(servers, down, seed)
+    });
+    let (measured, stderr) = share(outages, trials.count);
+    let formula = published::unavailability(servers, unavailable, beta);
+    Row(vec![
+        ("servers", Cell::Whole(u64::from(servers))),
+        ("beta", Cell::Number(beta)),
+        ("trials", Cell::Whole(trials.count)),
+        ("unavailability_ppm", Cell::Number(measured * 1e6)),
+        ("stderr_ppm", Cell::Number(stderr * 1e6)),
+        ("formula_ppm", Cell::Number(formula * 1e6)),
+    ])
 }
 
 /// Samples which servers are down.
@@ -93,9 +95,11 @@ fn sample_down_servers(servers: u16, unavailable: f64, beta: f64, seed: u64) -> 
     if rng.hits(Identity(COMMON_CAUSE_KEY), Purpose::Own, rate(unavailable * beta)) {
         return (1..=servers).map(Address::Node).collect();
     }
-    let own = rate(unavailable * (1.0 - beta));
-    let all = (1..=servers).filter(|k| rng.hits(Identity(u64::from(*k)), Purpose::Own, own));
-    all.map(Address::Node).collect()
+    let independent = rate(unavailable * (1.0 - beta));
+    (1..=servers)
+        .filter(|server| rng.hits(Identity(u64::from(*server)), Purpose::Own, independent))
+        .map(Address::Node)
+        .collect()
 }
 
 /// Returns whether a cluster with these servers down responds to a request. Skips the simulation if
@@ -112,11 +116,14 @@ fn is_available(servers: u16, down: Vec<Address>, seed: u64) -> bool {
         until: None,
         fault: FaultSpec::CrashStop { node: Target::Nodes(down) },
     });
-    let mut served = false;
+
+    let mut has_response = false;
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
     trial.run(Instant::ZERO + RESPONSE_DEADLINE, |record, _| {
-        served |= matches!(record.what, EventKind::Client(ClientReport::Returned { .. }));
-        if served { std::ops::ControlFlow::Break(()) } else { std::ops::ControlFlow::Continue(()) }
+        if matches!(record.what, EventKind::Client(ClientReport::Returned { .. })) {
+            has_response = true;
+        }
+        if has_response { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
-    served
+    has_response
 }

@@ -11,7 +11,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use itertools::Itertools;
+
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::scenarios::validate;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::lab::Trial;
@@ -78,25 +81,24 @@ struct MessageCounts {
 impl MessageCounts {
     /// Returns the number of message delays until the response. If the protocol sends no response,
     /// counts up to the last message delivery instead.
-    fn response_hops(&self) -> Option<u64> {
-        self.response_hops
-            .or(Some(self.max_hops).filter(|_| self.responses == 0 && self.max_hops > 0))
+    fn delays(&self) -> Option<u64> {
+        match self.response_hops {
+            None if self.responses == 0 && self.max_hops > 0 => Some(self.max_hops),
+            hops => hops,
+        }
     }
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let name = settings.name("protocol");
-    let entry = name_lookup::protocol(name)?;
+    let entry = name_lookup::protocol(settings.name("protocol"))?;
     let n = settings.whole("nodes") as u16;
     let mut rows = Vec::new();
     for (variant, spec) in variants(entry) {
         let scenario = scenario(spec, n);
-        if let Err(problem) = scenario.check() {
-            return Err(format!("{}; expected {}", problem.message, problem.expected));
-        }
-        let counts = trials.run(|seed| count(&scenario, skipped_requests(entry), seed));
-        for count in distinct(&counts) {
-            rows.push(row(entry, variant, n, count));
+        validate(&scenario)?;
+        let results = trials.run(|seed| count_messages(&scenario, skipped_requests(entry), seed));
+        for counts in distinct(&results) {
+            rows.push(row(entry, variant, n, counts));
         }
     }
     Ok(Measured { rows, published: None })
@@ -123,10 +125,10 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
             ]
         }
         ProtocolSpec::QuorumStore(spec) => {
-            let asks = QuorumSpec { ask_first: true, ..spec.clone() };
+            let with_version_query = QuorumSpec { ask_first: true, ..spec.clone() };
             vec![
                 ("as it is by default", ProtocolSpec::QuorumStore(spec)),
-                ("asks for versions first", ProtocolSpec::QuorumStore(asks)),
+                ("asks for versions first", ProtocolSpec::QuorumStore(with_version_query)),
             ]
         }
         spec => vec![("as it is by default", spec)],
@@ -150,7 +152,7 @@ const fn node_count(spec: &ProtocolSpec, n: u16) -> u16 {
 
 /// Builds a cluster of size `n` with one client that writes once per second.
 fn scenario(protocol: ProtocolSpec, n: u16) -> Scenario {
-    let calls = RegisterSpec {
+    let workload = RegisterSpec {
         clients: 1,
         rate_per_second: 1,
         reads_percent: 0,
@@ -160,7 +162,7 @@ fn scenario(protocol: ProtocolSpec, n: u16) -> Scenario {
     let latency = LatencySpec::Fixed(Span::millis(5));
     let nodes = node_count(&protocol, n);
     Scenario {
-        workload: WorkloadSpec::Register(calls),
+        workload: WorkloadSpec::Register(workload),
         network: NetworkSpec { latency, ..NetworkSpec::default() },
         ..Scenario::plain("one request", protocol, nodes)
     }
@@ -169,22 +171,26 @@ fn scenario(protocol: ProtocolSpec, n: u16) -> Scenario {
 /// Returns the number of requests before the measured one. Single-decree Paxos decides only once,
 /// so its first request is measured.
 fn skipped_requests(entry: &Entry) -> u32 {
-    u32::from(entry.name != "paxos")
+    match entry.name {
+        "paxos" => 0,
+        _ => 1,
+    }
 }
 
-fn count(scenario: &Scenario, requests_to_skip: u32, seed: u64) -> MessageCounts {
+fn count_messages(scenario: &Scenario, requests_to_skip: u32, seed: u64) -> MessageCounts {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Everything);
-    let mut trace = RequestTracer { requests_to_skip, ..RequestTracer::default() };
-    trial.run(Instant(scenario.until.0), |record, _| trace.follow(record));
-    trace.count
+    let mut tracer = RequestTracer { requests_to_skip, ..RequestTracer::default() };
+    trial.run(Instant(scenario.until.0), |record, _| tracer.follow(record));
+    tracer.counts
 }
 
 /// Traces the causal effects of one request.
 #[derive(Debug, Default)]
 struct RequestTracer {
-    count: MessageCounts,
+    counts: MessageCounts,
     /// Number of requests still to skip before the measured one.
     requests_to_skip: u32,
+    /// When the measured request began, if it has.
     began: Option<Instant>,
     /// Timers that already fired before the measured request, such as heartbeats. They are
     /// background activity and are not counted.
@@ -195,6 +201,7 @@ struct RequestTracer {
 }
 
 impl RequestTracer {
+    /// Handles the next trace record. Breaks once the request has been traced for `TRACE_DURATION`.
     fn follow(&mut self, record: &Record) -> ControlFlow<()> {
         let Some(began) = self.began else {
             self.observe_warm_up(record);
@@ -208,15 +215,26 @@ impl RequestTracer {
         {
             return ControlFlow::Continue(());
         }
-        // Follow only the event's first causal parent, which is its direct cause. The other parents
-        // are events that it merely waited for.
-        let cause = record.because.first().filter(|cause| matches!(cause, CausalParent::Of(_)));
-        let depth = cause.and_then(|cause| self.hops_by_event.get(&cause.id())).copied();
-        let called = matches!(&record.what, EventKind::Sent { detail, .. } if *detail.kind == CALL);
-        if let Some(depth) = depth.or(called.then_some(0)) {
-            self.count_event(record, depth);
+        if let Some(hops) = self.hops_before(record) {
+            self.count_event(record, hops);
         }
         ControlFlow::Continue(())
+    }
+
+    /// Returns the number of hops between the request and this event's cause, or `None` if the
+    /// request did not cause the event.
+    fn hops_before(&self, record: &Record) -> Option<u64> {
+        // Follow only the event's first causal parent, which is its direct cause. The other parents
+        // are events that it merely waited for.
+        if let Some(cause @ CausalParent::Of(_)) = record.because.first()
+            && let Some(hops) = self.hops_by_event.get(&cause.id())
+        {
+            return Some(*hops);
+        }
+        // The client's request has no traced cause. It starts the chain, at zero hops.
+        let is_client_request =
+            matches!(&record.what, EventKind::Sent { detail, .. } if *detail.kind == CALL);
+        is_client_request.then_some(0)
     }
 
     /// Handles a trace record from before the measured request: notes background timers, and
@@ -234,49 +252,51 @@ impl RequestTracer {
         }
     }
 
-    fn count_event(&mut self, record: &Record, depth: u64) {
-        let mut depth = depth;
+    /// Counts an event that the request caused, and remembers it so that its own effects are traced
+    /// too. `hops` is the distance from the request to the event's cause; a delivery adds one.
+    fn count_event(&mut self, record: &Record, mut hops: u64) {
         match &record.what {
-            EventKind::Sent { detail, .. } if *detail.kind == CALL => self.count.requests += 1,
-            EventKind::Sent { detail, .. } if *detail.kind == ANSWER => self.count.responses += 1,
+            EventKind::Sent { detail, .. } if *detail.kind == CALL => self.counts.requests += 1,
+            EventKind::Sent { detail, .. } if *detail.kind == ANSWER => self.counts.responses += 1,
             EventKind::Sent { detail, .. } => {
-                *self.count.kinds.entry(detail.kind.name).or_default() += 1;
+                *self.counts.kinds.entry(detail.kind.name).or_default() += 1;
             }
             EventKind::Delivered { .. } => {
-                depth += 1;
-                self.count.max_hops = self.count.max_hops.max(depth);
+                hops += 1;
+                self.counts.max_hops = self.counts.max_hops.max(hops);
             }
             EventKind::Client(ClientReport::Returned { .. }) => {
-                self.count.response_hops.get_or_insert(depth);
+                // Only the first response counts.
+                self.counts.response_hops.get_or_insert(hops);
             }
             _ => {}
         }
-        self.hops_by_event.insert(record.id, depth);
+        self.hops_by_event.insert(record.id, hops);
     }
 }
 
 /// Removes duplicates from the message counts of the trials. Without faults, all seeds should give
 /// the same counts.
-fn distinct(counts: &[MessageCounts]) -> Vec<&MessageCounts> {
-    let mut found: Vec<&MessageCounts> = Vec::new();
-    for count in counts {
-        if !found.contains(&count) {
-            found.push(count);
+fn distinct(results: &[MessageCounts]) -> Vec<&MessageCounts> {
+    let mut distinct = Vec::new();
+    for counts in results {
+        if !distinct.contains(&counts) {
+            distinct.push(counts);
         }
     }
-    found
+    distinct
 }
 
-fn row(entry: &Entry, variant: &str, n: u16, count: &MessageCounts) -> Row {
-    let of_kinds = count.kinds.iter().map(|(kind, number)| format!("{kind} {number}"));
+fn row(entry: &Entry, variant: &str, n: u16, counts: &MessageCounts) -> Row {
+    let mut by_kind = counts.kinds.iter().map(|(kind, number)| format!("{kind} {number}"));
     Row(vec![
         ("protocol", Cell::Text(entry.name.to_owned())),
         ("variant", Cell::Text(variant.to_owned())),
         ("n", Cell::Whole(u64::from(n))),
-        ("messages", Cell::Whole(count.kinds.values().sum())),
-        ("calls", Cell::Whole(count.requests)),
-        ("answers", Cell::Whole(count.responses)),
-        ("delays", count.response_hops().map_or(Cell::Unknown, Cell::Whole)),
-        ("kinds", Cell::Text(of_kinds.collect::<Vec<_>>().join(", "))),
+        ("messages", Cell::Whole(counts.kinds.values().sum())),
+        ("calls", Cell::Whole(counts.requests)),
+        ("answers", Cell::Whole(counts.responses)),
+        ("delays", counts.delays().map_or(Cell::Unknown, Cell::Whole)),
+        ("kinds", Cell::Text(by_kind.join(", "))),
     ])
 }

@@ -8,7 +8,8 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings, from_seconds};
+use crate::experiments::harness::scenarios::validate;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::faults::{Cut, FaultSpec, Target};
@@ -17,7 +18,7 @@ use crate::lab::scenario::{PlannedFault, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::quorum_store::QuorumSpec;
 use crate::sim::{
-    Address, ClientReport, EventKind, Instant, Op, Outcome, ProtocolEvent, Span, TraceLevel,
+    Address, ClientReport, EventKind, Instant, Op, Outcome, ProtocolEvent, Record, Span, TraceLevel,
 };
 use crate::workloads::{RegisterSpec, WorkloadSpec};
 
@@ -74,58 +75,56 @@ impl Divergence {
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
+    // The available store needs only one replica for a read or a write, and responds even if that
+    // replica does not reply in time (`sloppy`). The consistent store uses the default quorums.
     let available =
         QuorumSpec { read: Some(1), write: Some(1), sloppy: true, ..QuorumSpec::default() };
-    let forms = [("available", available), ("consistent", QuorumSpec::default())];
+    let stores = [("available", available), ("consistent", QuorumSpec::default())];
+    let writes_per_second = settings.whole("writes_per_s") as f64;
+
     let mut rows = Vec::new();
-    for (form, spec) in forms {
-        for seconds in settings.numbers("cut_s") {
-            let cut = Span(libm::round(seconds * 1e6) as u64);
-            let scenario = scenario(settings, spec.clone(), cut);
-            if let Err(problem) = scenario.check() {
-                return Err(format!("{}; expected {}", problem.message, problem.expected));
-            }
-            let divergence = trials.run(|seed| run_trial(&scenario, PARTITION_AT + cut, seed));
-            let mean = |count: fn(&Divergence) -> u64| {
-                Cell::Number(
-                    divergence.iter().map(count).sum::<u64>() as f64 / divergence.len() as f64,
-                )
-            };
+    for (store, spec) in stores {
+        for &seconds in settings.numbers("cut_s") {
+            let scenario = scenario(settings, spec.clone(), from_seconds(seconds));
+            validate(&scenario)?;
+            let results = trials.run(|seed| run_trial(&scenario, seed));
             rows.push(Row(vec![
-                ("form", Cell::Text(form.to_owned())),
-                ("cut_s", Cell::Number(*seconds)),
+                ("form", Cell::Text(store.to_owned())),
+                ("cut_s", Cell::Number(seconds)),
                 ("trials", Cell::Whole(trials.count)),
-                ("diverged", mean(|divergence| divergence.diverged())),
-                ("minority_only", mean(|divergence| divergence.minority)),
-                ("majority_only", mean(|divergence| divergence.majority)),
-                (
-                    "rate_times_duration",
-                    Cell::Number(settings.whole("writes_per_s") as f64 * seconds),
-                ),
+                ("diverged", mean(&results, |result| result.diverged())),
+                ("minority_only", mean(&results, |result| result.minority)),
+                ("majority_only", mean(&results, |result| result.majority)),
+                ("rate_times_duration", Cell::Number(writes_per_second * seconds)),
             ]));
         }
     }
     Ok(Measured { rows, published: None })
 }
 
-fn scenario(settings: &Settings, spec: QuorumSpec, cut: Span) -> Scenario {
+fn mean(results: &[Divergence], count: fn(&Divergence) -> u64) -> Cell {
+    Cell::Number(results.iter().map(count).sum::<u64>() as f64 / results.len() as f64)
+}
+
+/// Builds a scenario with a partition that lasts for `duration`. The run ends when it heals.
+fn scenario(settings: &Settings, spec: QuorumSpec, duration: Span) -> Scenario {
     let isolate = Target::Nodes((1..=MINORITY).map(Address::Node).collect());
     let fault = FaultSpec::Partition { kind: Cut::Complete, isolate };
-    let calls = RegisterSpec {
+    let workload = RegisterSpec {
         clients: settings.whole("clients") as u16,
         rate_per_second: settings.whole("writes_per_s") as u32,
         reads_percent: 0,
         ..RegisterSpec::default()
     };
     Scenario {
-        workload: WorkloadSpec::Register(calls),
+        workload: WorkloadSpec::Register(workload),
         faults: vec![PlannedFault {
             id: "cut".to_owned(),
             at: PARTITION_AT,
-            until: Some(PARTITION_AT + cut),
+            until: Some(PARTITION_AT + duration),
             fault,
         }],
-        until: PARTITION_AT + cut,
+        until: PARTITION_AT + duration,
         ..Scenario::plain("two sides", ProtocolSpec::QuorumStore(spec), NODES)
     }
 }
@@ -133,50 +132,54 @@ fn scenario(settings: &Settings, spec: QuorumSpec, cut: Span) -> Scenario {
 /// Whether a write was acknowledged, and which sides of the partition have stored it.
 #[derive(Clone, Copy, Debug, Default)]
 struct WriteStatus {
-    /// Whether the write was acknowledged to its client.
-    acknowledged: bool,
-    /// Whether a node on the minority side of the partition has stored the write.
-    minority: bool,
-    majority: bool,
+    was_acknowledged: bool,
+    is_on_minority_side: bool,
+    is_on_majority_side: bool,
 }
 
-/// Runs until the partition ends and counts the writes that only one side has. Writes issued before
-/// the partition are ignored: if a side lacks one, it may simply have overwritten it.
-fn run_trial(scenario: &Scenario, end: Span, seed: u64) -> Divergence {
+/// Runs until the partition ends and counts the writes that only one side has.
+fn run_trial(scenario: &Scenario, seed: u64) -> Divergence {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
-    let mut writes: BTreeMap<u64, WriteStatus> = BTreeMap::new();
-    trial.run(Instant(end.0), |record, _| {
-        match (&record.what, record.who) {
-            (EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }), _)
-                if record.at >= Instant(PARTITION_AT.0) =>
-            {
-                writes.insert(*value, WriteStatus::default());
-            }
-            (EventKind::Noted(ProtocolEvent::Holds(held)), Some(Address::Node(who))) => {
-                if let Some(status) = writes.get_mut(&held.value) {
-                    status.minority |= who <= MINORITY;
-                    status.majority |= who > MINORITY;
-                }
-            }
-            (
-                EventKind::Client(ClientReport::Returned {
-                    op: Op::Write { value, .. },
-                    outcome: Outcome::Written,
-                    ..
-                }),
-                _,
-            ) => {
-                if let Some(status) = writes.get_mut(value) {
-                    status.acknowledged = true;
-                }
-            }
-            _ => {}
-        }
+    let mut writes = BTreeMap::new();
+    trial.run(Instant(scenario.until.0), |record, _| {
+        track_writes(&mut writes, record);
         ControlFlow::Continue(())
     });
-    let acknowledged = || writes.values().filter(|status| status.acknowledged);
+    let acknowledged = || writes.values().filter(|write| write.was_acknowledged);
     Divergence {
-        minority: acknowledged().filter(|status| !status.majority).count() as u64,
-        majority: acknowledged().filter(|status| !status.minority).count() as u64,
+        minority: acknowledged().filter(|write| !write.is_on_majority_side).count() as u64,
+        majority: acknowledged().filter(|write| !write.is_on_minority_side).count() as u64,
+    }
+}
+
+/// Updates the status of the writes, which are keyed by the value written. Writes issued before the
+/// partition are ignored: if a side lacks one, it may simply have overwritten it.
+fn track_writes(writes: &mut BTreeMap<u64, WriteStatus>, record: &Record) {
+    match &record.what {
+        EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. })
+            if record.at >= Instant(PARTITION_AT.0) =>
+        {
+            writes.insert(*value, WriteStatus::default());
+        }
+        // A node stored a value. Nodes 1 to `MINORITY` form the minority side.
+        EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            let Some(Address::Node(node)) = record.who else { return };
+            let Some(write) = writes.get_mut(&stored.value) else { return };
+            if node <= MINORITY {
+                write.is_on_minority_side = true;
+            } else {
+                write.is_on_majority_side = true;
+            }
+        }
+        EventKind::Client(ClientReport::Returned {
+            op: Op::Write { value, .. },
+            outcome: Outcome::Written,
+            ..
+        }) => {
+            if let Some(write) = writes.get_mut(value) {
+                write.was_acknowledged = true;
+            }
+        }
+        _ => {}
     }
 }

@@ -5,10 +5,16 @@
 //! rises, false suspicions become rarer and detection slower. The results also show that "φ = 8"
 //! means something different in each detector, and that none has the nominal error rate of 1 in
 //! 10^8, because heartbeat intervals do not follow the distribution that it assumes.
+//!
+//! A φ accrual detector turns the time since the last heartbeat into a suspicion level φ, and
+//! suspects the node once φ reaches the threshold Φ. Nominally, such a suspicion is wrong with
+//! probability 10^-Φ. In each trial, one node monitors another, which crashes after `watch_s`
+//! seconds.
 
 use std::ops::ControlFlow;
 
-use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings, from_millis};
+use crate::experiments::harness::scenarios::validate;
 use crate::experiments::harness::statistics::Sample;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
@@ -19,7 +25,8 @@ use crate::lab::scenario::{LatencySpec, NetworkSpec, PlannedFault, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::phi_accrual::{Detector, Level, PhiSpec};
 use crate::sim::{
-    Address, EventKind, Instant, ProcessState, ProtocolEvent, Rate, Span, SpanRange, TraceLevel,
+    Address, EventKind, Instant, ProcessState, ProtocolEvent, Rate, Record, Span, SpanRange,
+    TraceLevel,
 };
 use crate::workloads::WorkloadSpec;
 
@@ -116,121 +123,132 @@ struct Detection {
     detection_time: Option<Span>,
 }
 
+/// The detector that one row of results describes. It has either a threshold or a fixed timeout.
+#[derive(Clone, Copy)]
+struct RowLabel {
+    detector: &'static str,
+    threshold: Option<f64>,
+    timeout_ms: Option<f64>,
+}
+
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let mut rows = Vec::new();
     for (name, detector) in DETECTORS {
-        for threshold in settings.numbers("threshold") {
+        for &threshold in settings.numbers("threshold") {
             let level = Level::thousandths(libm::round(threshold * 1e3) as u32);
             let scenario = scenario(settings, detector, level)?;
-            let seen = trials.run(|seed| run_trial(&scenario, seed));
-            rows.push(row(name, [Some(*threshold), None], settings, &seen));
+            let detections = trials.run(|seed| run_trial(&scenario, seed));
+            let label = RowLabel { detector: name, threshold: Some(threshold), timeout_ms: None };
+            rows.push(row(label, settings, &detections));
         }
     }
-    for timeout in settings.numbers("timeout_ms") {
-        let detector = Detector::Fixed(Span(libm::round(timeout * 1e3) as u64));
+    for &timeout_ms in settings.numbers("timeout_ms") {
+        // A fixed timeout does not use the threshold, so pass the default.
+        let detector = Detector::Fixed(from_millis(timeout_ms));
         let scenario = scenario(settings, detector, PhiSpec::default().threshold)?;
-        let seen = trials.run(|seed| run_trial(&scenario, seed));
-        rows.push(row("fixed", [None, Some(*timeout)], settings, &seen));
+        let detections = trials.run(|seed| run_trial(&scenario, seed));
+        let label = RowLabel { detector: "fixed", threshold: None, timeout_ms: Some(timeout_ms) };
+        rows.push(row(label, settings, &detections));
     }
     Ok(Measured { rows, published: None })
 }
 
-fn number(settings: &Settings, name: &str) -> f64 {
-    settings.number(name).expect("it has no word")
-}
-
-fn millis(settings: &Settings, name: &str) -> Span {
-    Span(libm::round(number(settings, name) * 1e3) as u64)
-}
-
 fn scenario(settings: &Settings, detector: Detector, threshold: Level) -> Result<Scenario, String> {
-    let heartbeat = millis(settings, "heartbeat_ms");
-    let pause = millis(settings, "pause_ms");
+    let heartbeat = settings.millis("heartbeat_ms");
+    let pause = settings.millis("pause_ms");
     let spec = PhiSpec {
         heartbeat: SpanRange(heartbeat..=heartbeat),
         detector,
         threshold,
         window: settings.whole("window") as u16,
-        min_deviation: millis(settings, "min_deviation_ms"),
+        min_deviation: settings.millis("min_deviation_ms"),
         acceptable_pause: pause,
         monitors: vec![MONITOR],
         ..PhiSpec::default()
     };
     let latency = LatencySpec::Exponential {
-        min: millis(settings, "latency_ms"),
-        tail: millis(settings, "jitter_ms"),
+        min: settings.millis("latency_ms"),
+        tail: settings.millis("jitter_ms"),
     };
-    let loss = Rate::from_share(number(settings, "loss"))?;
-    let crash = WARM_UP + Span(libm::round(number(settings, "watch_s") * 1e6) as u64);
-    let timeout = Span(heartbeat.0 * INTERVALS_MAX + pause.0 * 2);
+    let loss = Rate::from_share(settings.float("loss"))?;
+
+    let crash_at = WARM_UP + settings.seconds("watch_s");
+    let time_to_detect = Span(heartbeat.0 * INTERVALS_MAX + pause.0 * 2);
     let fault = FaultSpec::CrashStop { node: Target::Node(MONITORED) };
     let scenario = Scenario {
         network: NetworkSpec { latency, loss, ..NetworkSpec::default() },
         workload: WorkloadSpec::Silent,
-        faults: vec![PlannedFault { id: "crash".to_owned(), at: crash, until: None, fault }],
-        until: crash + timeout,
+        faults: vec![PlannedFault { id: "crash".to_owned(), at: crash_at, until: None, fault }],
+        until: crash_at + time_to_detect,
         ..Scenario::plain("one watches another", ProtocolSpec::PhiAccrual(spec), 2)
     };
-    match scenario.check() {
-        Ok(()) => Ok(scenario),
-        Err(problem) => Err(format!("{}; expected {}", problem.message, problem.expected)),
-    }
+    validate(&scenario)?;
+    Ok(scenario)
 }
 
 /// Runs one trial: counts false suspicions before the crash and measures the detection time after
 /// it.
 fn run_trial(scenario: &Scenario, seed: u64) -> Detection {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
-    let mut seen = Detection::default();
-    let mut crashed = None;
-    let mut suspected = false;
+    let mut observer = SuspicionObserver::default();
     trial.run(Instant(scenario.until.0), |record, _| {
+        observer.observe(record);
+        ControlFlow::Continue(())
+    });
+    observer.detection
+}
+
+/// Follows the monitor's suspicions through a trace.
+#[derive(Default)]
+struct SuspicionObserver {
+    detection: Detection,
+    crashed_at: Option<Instant>,
+    is_suspected: bool,
+}
+
+impl SuspicionObserver {
+    fn observe(&mut self, record: &Record) {
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Suspects(MONITORED)), Some(MONITOR)) => {
-                suspected = true;
-                if crashed.is_none() && record.at.0 >= WARM_UP.0 {
-                    seen.false_suspicions += 1;
+                self.is_suspected = true;
+                if self.crashed_at.is_none() && record.at.0 >= WARM_UP.0 {
+                    self.detection.false_suspicions += 1;
                 }
             }
             (EventKind::Noted(ProtocolEvent::Trusts(MONITORED)), Some(MONITOR)) => {
-                suspected = false;
+                self.is_suspected = false;
             }
-            (EventKind::Life(ProcessState::Down), Some(MONITORED)) => crashed = Some(record.at),
+            (EventKind::Life(ProcessState::Down), Some(MONITORED)) => {
+                self.crashed_at = Some(record.at);
+            }
             _ => {}
         }
+
         // The detection time runs from the crash to the suspicion that is never withdrawn. Reset it
         // if a suspicion is cleared, as when a heartbeat sent before the crash arrives late.
-        match crashed {
-            Some(at) if suspected && seen.detection_time.is_none() => {
-                seen.detection_time = Some(record.at.since(at));
-            }
-            Some(_) if !suspected => seen.detection_time = None,
-            _ => {}
+        let Some(crashed_at) = self.crashed_at else { return };
+        if !self.is_suspected {
+            self.detection.detection_time = None;
+        } else if self.detection.detection_time.is_none() {
+            self.detection.detection_time = Some(record.at.since(crashed_at));
         }
-        ControlFlow::Continue(())
-    });
-    seen
+    }
 }
 
-fn row(
-    form: &str,
-    [threshold, timeout_ms]: [Option<f64>; 2],
-    settings: &Settings,
-    seen: &[Detection],
-) -> Row {
-    let mistakes: u64 = seen.iter().map(|seen| seen.false_suspicions).sum();
-    let watched_s = number(settings, "watch_s") * seen.len() as f64;
-    let detected = Sample::new(seen.iter().map(|seen| seen.detection_time));
-    let at = |percent| Cell::from(detected.percentile(percent).map(Span::as_millis_f64));
+fn row(label: RowLabel, settings: &Settings, detections: &[Detection]) -> Row {
+    let false_suspicions: u64 = detections.iter().map(|trial| trial.false_suspicions).sum();
+    let monitored_seconds = settings.float("watch_s") * detections.len() as f64;
+    let per_hour = false_suspicions as f64 / monitored_seconds * 3_600.0;
+    let detection_times = Sample::new(detections.iter().map(|trial| trial.detection_time));
     Row(vec![
-        ("form", Cell::Text(form.to_owned())),
-        ("threshold", Cell::from(threshold)),
-        ("timeout_ms", Cell::from(timeout_ms)),
-        ("trials", Cell::Whole(seen.len() as u64)),
-        ("mistakes", Cell::Whole(mistakes)),
-        ("mistakes_per_hour", Cell::Number(mistakes as f64 / watched_s * 3_600.0)),
-        ("undetected", Cell::Whole(detected.unfinished())),
-        ("detection_median_ms", at(50)),
-        ("detection_p99_ms", at(99)),
+        ("form", Cell::Text(label.detector.to_owned())),
+        ("threshold", Cell::from(label.threshold)),
+        ("timeout_ms", Cell::from(label.timeout_ms)),
+        ("trials", Cell::Whole(detections.len() as u64)),
+        ("mistakes", Cell::Whole(false_suspicions)),
+        ("mistakes_per_hour", Cell::Number(per_hour)),
+        ("undetected", Cell::Whole(detection_times.unfinished())),
+        ("detection_median_ms", Cell::millis(detection_times.percentile(50))),
+        ("detection_p99_ms", Cell::millis(detection_times.percentile(99))),
     ])
 }

@@ -6,12 +6,16 @@
 //! survivors can win. The experiment uses this crate's Raft and simulator, and the crash is an
 //! ordinary fault.
 //!
+//! Each trial (`Cluster::downtime`) elects a first leader, leaves some followers with shorter logs,
+//! crashes the leader, and times the failover.
+//!
 //! Non-goals: modelling the paper's network and disks. A one-way latency of 2.5 ms and a write time
 //! of 4 ms approximate its broadcast time of about 15 ms (a round trip, the disk write of a vote,
 //! and processing overhead).
 
 use crate::experiments::harness::idle_client::Silent;
-use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings};
+use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings, from_millis};
+use crate::experiments::harness::scenarios::{crash, injection};
 use crate::experiments::harness::statistics::Sample;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::reference_values::{Published, raft_election as published};
@@ -22,8 +26,8 @@ use crate::sim::model::network::LinkImpairment;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::{
     Address, CrashDurability, FaultId, FaultPrimitive, Input, Instant, Latency, Network,
-    NodeSelector, Plan, ProcessState, Role, Service, Setup, Sim, Span, SpanRange, StartCondition,
-    Topology, TraceLevel, TraceSink, World,
+    NodeSelector, Role, Service, Setup, Sim, Span, SpanRange, Topology, TraceLevel, TraceSink,
+    World,
 };
 
 /// The definition of `faultlab experiment raft-election`.
@@ -90,6 +94,7 @@ const PARAMETERS: &[Parameter] = &[
 #[derive(Clone, Debug)]
 struct Cluster {
     servers: u16,
+    /// The number of followers whose logs are long enough to win an election.
     electable: u16,
     timeout: SpanRange,
     heartbeat: Span,
@@ -111,39 +116,40 @@ const LOG_TERM: u64 = 1;
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let ranges = settings.ranges("timeout_ms");
-    let clusters: Vec<(Bounds, Cluster)> = ranges
-        .iter()
-        .map(|range| Cluster::new(settings, *range).map(|cluster| (*range, cluster)))
-        .collect::<Result<_, _>>()?;
-    let rows = clusters.iter().map(|(range, cluster)| {
-        let sample = Sample::new(trials.run(|seed| cluster.downtime(seed)));
-        let mut row = Row(vec![
-            ("timeout_ms", Cell::Text(format!("{}..{}", range.0, range.1))),
+    let clusters: Vec<Cluster> =
+        ranges.iter().map(|range| Cluster::new(settings, *range)).collect::<Result<_, _>>()?;
+
+    let mut rows = Vec::new();
+    for ((low, high), cluster) in ranges.iter().zip(&clusters) {
+        let downtimes = Sample::new(trials.run(|seed| cluster.downtime(seed)));
+        let mut cells = vec![
+            ("timeout_ms", Cell::Text(format!("{low}..{high}"))),
             ("trials", Cell::Whole(trials.count)),
-            ("undecided", Cell::Whole(sample.unfinished())),
-        ]);
-        row.0.extend(sample.columns());
-        row
-    });
-    Ok(Measured { rows: rows.collect(), published: published(settings) })
+            ("undecided", Cell::Whole(downtimes.unfinished())),
+        ];
+        cells.extend(downtimes.columns());
+        rows.push(Row(cells));
+    }
+    Ok(Measured { rows, published: published(settings) })
 }
 
 /// Returns the measurements from figure 16 of the Raft paper, if the settings match the setup of
 /// that figure.
 fn published(settings: &Settings) -> Option<Published> {
-    let of_the_figure = |parameter: &Parameter| {
+    // The defaults are the paper's setup. The figure has a line for each of several timeouts, and
+    // the time limit is not part of the setup, so those two may differ.
+    let matches_paper = PARAMETERS.iter().all(|parameter| {
         matches!(parameter.name, "timeout_ms" | "cap_s") || settings.is_default(parameter)
-    };
-    let lines = settings.ranges("timeout_ms").iter().filter_map(|range| published::line(*range));
-    let rows: Vec<Row> = lines.collect();
-    let known = !rows.is_empty() && PARAMETERS.iter().all(of_the_figure);
-    known.then_some(Published { source: published::SOURCE, rows })
+    });
+    if !matches_paper {
+        return None;
+    }
+    let rows = settings.ranges("timeout_ms").iter().filter_map(|range| published::line(*range));
+    Published::if_any(published::SOURCE, rows.collect())
 }
 
 impl Cluster {
-    fn new(settings: &Settings, (low, high): Bounds) -> Result<Cluster, String> {
-        let millis = |number: f64| Span(libm::round(number * 1_000.0) as u64);
-        let number = |name| settings.number(name).expect("it has no word");
+    fn new(settings: &Settings, (low_ms, high_ms): Bounds) -> Result<Cluster, String> {
         let servers = settings.whole("servers") as u16;
         let electable = settings.whole("electable") as u16;
         if electable >= servers {
@@ -152,25 +158,28 @@ impl Cluster {
                 servers - 1
             ));
         }
-        let half = Span(millis(low).0 / 2);
-        let heartbeat = settings.number("heartbeat").map_or(half, millis);
-        if heartbeat >= millis(low) {
+
+        let timeout_min = from_millis(low_ms);
+        let heartbeat = settings.number("heartbeat").map_or(Span(timeout_min.0 / 2), from_millis);
+        if heartbeat >= timeout_min {
             return Err(format!(
-                "heartbeat: found {heartbeat}, expected less than the shortest timeout, {}",
-                millis(low)
+                "heartbeat: found {heartbeat}, expected less than the shortest timeout, \
+                 {timeout_min}"
             ));
         }
-        let (mean, jitter) = (number("latency_ms"), number("jitter"));
-        let latency =
-            Latency::Uniform(millis(mean * (1.0 - jitter)), millis(mean * (1.0 + jitter)));
+
+        let mean_ms = settings.float("latency_ms");
+        let jitter = settings.float("jitter");
+        let latency_min = from_millis(mean_ms * (1.0 - jitter));
+        let latency_max = from_millis(mean_ms * (1.0 + jitter));
         Ok(Cluster {
             servers,
             electable,
-            timeout: SpanRange(millis(low)..=millis(high)),
+            timeout: SpanRange(timeout_min..=from_millis(high_ms)),
             heartbeat,
-            latency,
-            write_latency: millis(number("write_ms")),
-            time_limit: Span(libm::round(number("cap_s") * 1e6) as u64),
+            latency: Latency::Uniform(latency_min, latency_max),
+            write_latency: settings.millis("write_ms"),
+            time_limit: settings.seconds("cap_s"),
         })
     }
 
@@ -180,19 +189,17 @@ impl Cluster {
         let mut trial = Trial::begin(self, seed);
         let leader = trial.elect()?;
         trial.diverge_logs(leader)?;
-        let broadcast = trial.now();
+
         // Crash the leader at a random point within its heartbeat interval, as in §9.3 of the Raft
         // paper.
         let interval = 0..=self.heartbeat.0.saturating_sub(1);
         let wait = KeyedRng::new(seed).number(Identity(0), Purpose::Own, &interval);
-        trial.run_to(broadcast + Span(wait));
-        let crash = FaultPrimitive::Power {
-            node: NodeSelector::Only(vec![leader]),
-            to: ProcessState::Down,
-        };
-        let crashed = broadcast + Span(wait);
-        trial.inject(crashed, CRASH, crash);
-        trial.run_until_new_leader(leader, crashed).map(|recovered| recovered.since(crashed))
+        let crashed_at = trial.now() + Span(wait);
+        trial.run_to(crashed_at);
+        trial.inject(crashed_at, CRASH, crash(vec![leader]));
+
+        let recovered_at = trial.run_until_new_leader(leader, crashed_at)?;
+        Some(recovered_at.since(crashed_at))
     }
 }
 
@@ -212,8 +219,9 @@ impl Trial<'_> {
             heartbeat: cluster.heartbeat,
             ..RaftSpec::default()
         };
-        let long = cluster.electable + 1;
-        let disk = |k| Some(Raft::disk_with(LOG_TERM, if k < long { 2 } else { 1 }));
+        // The first leader and the electable servers start with one more log entry than the others.
+        let log_length = |index| if index <= cluster.electable { 2 } else { 1 };
+        let disk = |index| Some(Raft::disk_with(LOG_TERM, log_length(index)));
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let setup = Setup {
             protocol: Raft::new(cluster.servers, spec),
@@ -242,15 +250,19 @@ impl Trial<'_> {
         (1..=self.cluster.servers).map(Address::Node)
     }
 
+    fn is_leader(&self, node: Address) -> bool {
+        self.world.state(node).role == Role::Leader
+    }
+
     fn inject(&mut self, at: Instant, fault: FaultId, primitive: FaultPrimitive) {
-        let plan =
-            Plan { steps: vec![(StartCondition::After(Span::ZERO), primitive)], ..Plan::default() };
-        self.world.apply(at, &Input::Inject(fault, plan), &mut self.sink);
+        self.world.apply(at, &injection(fault, primitive), &mut self.sink);
     }
 
     /// Processes the next event. Returns `None` if there is none before the deadline.
     fn step(&mut self) -> Option<()> {
-        self.world.next_at().filter(|at| *at <= self.phase_deadline)?;
+        if self.world.next_at()? > self.phase_deadline {
+            return None;
+        }
         self.world.advance(&mut self.sink);
         Some(())
     }
@@ -267,67 +279,73 @@ impl Trial<'_> {
     /// win.
     fn elect(&mut self) -> Option<Address> {
         let others: Vec<Address> = self.nodes().skip(1).collect();
-        let down =
-            FaultPrimitive::Power { node: NodeSelector::Only(others), to: ProcessState::Down };
-        self.inject(Instant::ZERO, HEAD_START, down);
+        self.inject(Instant::ZERO, HEAD_START, crash(others));
         let first_timeout = self.world.next_at()?;
         self.world.apply(first_timeout, &Input::Heal(HEAD_START), &mut self.sink);
         loop {
             self.step()?;
-            let leads = |who: &Address| self.world.state(*who).role == Role::Leader;
-            if let Some(leader) = self.nodes().find(leads) {
+            if let Some(leader) = self.nodes().find(|node| self.is_leader(*node)) {
                 return Some(leader);
             }
         }
     }
 
     /// Lets the new leader's first entry reach only the servers with long logs, then runs to the
-    /// next heartbeat.
+    /// next heartbeat. Returns `None` if the leader is deposed or time runs out.
     ///
     /// A leader repairs a short log as soon as it learns of it. To prevent that, the servers with
     /// short logs receive every heartbeat, but their responses to this leader are dropped.
     fn diverge_logs(&mut self, leader: Address) -> Option<()> {
-        let short: Vec<Address> =
+        let with_short_logs: Vec<Address> =
             self.nodes().skip(usize::from(self.cluster.electable) + 1).collect();
-        if !short.is_empty() {
-            let to = NodeSelector::Only(vec![leader]);
-            let cut = FaultPrimitive::Link {
-                from: NodeSelector::Only(short),
-                to,
+        if !with_short_logs.is_empty() {
+            let drop_responses = FaultPrimitive::Link {
+                from: NodeSelector::Only(with_short_logs),
+                to: NodeSelector::Only(vec![leader]),
                 fate: LinkImpairment::CUT,
             };
-            self.inject(self.now(), SHORT_LOGS, cut);
+            self.inject(self.now(), SHORT_LOGS, drop_responses);
         }
+
+        // Allow two round trips, each with a disk write, for the entry to be replicated. Then stop
+        // just after the leader has started a heartbeat round, which restarts all election timers
+        // together.
         let round_trip = Span(2 * self.cluster.latency.longest().0) + self.cluster.write_latency;
-        let settled = self.now() + Span(2 * round_trip.0);
+        let settled_at = self.now() + Span(2 * round_trip.0);
         loop {
-            let round = self.world.state(leader).round;
+            let previous_round = self.world.state(leader).round;
             self.step()?;
-            let state = self.world.state(leader);
-            if state.role != Role::Leader {
+            if !self.is_leader(leader) {
                 return None; // No stable leader: the timeouts are too short for the latency.
             }
-            if self.now() >= settled && state.round > round {
+            let has_sent_heartbeat = self.world.state(leader).round > previous_round;
+            if self.now() >= settled_at && has_sent_heartbeat {
                 return Some(());
             }
         }
     }
 
     /// Runs until a survivor is the leader and all other survivors follow it.
-    fn run_until_new_leader(&mut self, old_leader: Address, crashed: Instant) -> Option<Instant> {
-        self.phase_deadline = crashed + self.cluster.time_limit;
-        let survivors: Vec<Address> = self.nodes().filter(|who| *who != old_leader).collect();
+    fn run_until_new_leader(
+        &mut self,
+        old_leader: Address,
+        crashed_at: Instant,
+    ) -> Option<Instant> {
+        self.phase_deadline = crashed_at + self.cluster.time_limit;
+        let survivors: Vec<Address> = self.nodes().filter(|node| *node != old_leader).collect();
         loop {
             self.step()?;
-            let state = |who: &Address| self.world.state(*who);
-            let leads = |who: &&Address| state(who).role == Role::Leader;
-            let Some(leader) = survivors.iter().find(leads) else { continue };
-            let term = state(leader).term;
-            let follows =
-                |who: &Address| state(who).term == term && state(who).leader == leader.node();
-            if survivors.iter().all(follows) {
+            if self.agree_on_leader(&survivors) {
                 return Some(self.now());
             }
         }
+    }
+
+    /// Returns whether one of `nodes` is the leader, and all of them follow it in its term.
+    fn agree_on_leader(&self, nodes: &[Address]) -> bool {
+        let Some(leader) = nodes.iter().find(|node| self.is_leader(**node)) else { return false };
+        let term = self.world.state(*leader).term;
+        let mut states = nodes.iter().map(|node| self.world.state(*node));
+        states.all(|state| state.term == term && state.leader == leader.node())
     }
 }

@@ -14,15 +14,17 @@
 //! its next request a fixed time after its last response.
 
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::scenarios::injection;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::sim::client::CallId;
 use crate::sim::model::disk::DiskSpec;
+use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::{
     Address, Client, ClientEvent, ClientOutbox, ClientTimer, CrashDurability, Event, FaultId,
-    FaultPrimitive, Input, Instant, Latency, MessageClass, MessageKind, MessageSummary, Network,
-    NodeSelector, NodeStatus, Op, Outbox, Outcome, Plan, Protocol, Report, Service, Setup, Sim,
-    Span, StartCondition, TimerKind, Topology, TraceLevel, TraceSink, World,
+    FaultPrimitive, Instant, Latency, MessageClass, MessageKind, MessageSummary, Network,
+    NodeSelector, NodeStatus, Op, Outbox, Outcome, Protocol, Report, Service, Setup, Sim, Span,
+    TimerKind, Topology, TraceLevel, TraceSink, World,
 };
 
 /// The definition of `faultlab experiment retry-storm`.
@@ -84,6 +86,7 @@ const QUEUE_CAPACITY: usize = 10_000_000;
 /// Maximum number of times that the upper bound on the retry delay doubles under exponential
 /// backoff.
 const DOUBLINGS_MAX: u32 = 4;
+const MICROS_PER_SECOND: u64 = 1_000_000;
 
 /// How timed-out requests are retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -100,8 +103,10 @@ enum Policy {
 #[derive(Clone, Copy, Debug)]
 struct Storm {
     servers: u16,
+    /// The number of requests that the service can handle per second.
     capacity: u64,
     timeout: Span,
+    /// The time from a response to the server's next request.
     refresh_interval: Span,
     policy: Policy,
 }
@@ -129,17 +134,20 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
             let servers = storm.servers;
             return Err(format!("burst: found `{burst}`, expected at most the {servers} servers"));
         }
-        let outs = trials.run(|seed| storm.run_trial(burst, seed));
-        let stuck = outs.iter().filter(|out| **out == u64::from(storm.servers)).count() as u64;
-        let recovered = outs.iter().filter(|out| **out == 0).count() as u64;
-        let threshold = 2 * storm.capacity * storm.timeout.0 / 1_000_000;
+        let unavailable = trials.run(|seed| storm.run_trial(burst, seed));
+        let trials_with = |servers| unavailable.iter().filter(|count| **count == servers).count();
+        let recovered = trials_with(0) as u64;
+        let total_outages = trials_with(u64::from(storm.servers)) as u64;
+        let mean_unavailable = unavailable.iter().sum::<u64>() as f64 / trials.count as f64;
+        // The bound `2Cτ`, from which a burst never clears.
+        let threshold = 2 * storm.capacity * storm.timeout.0 / MICROS_PER_SECOND;
         rows.push(Row(vec![
             ("burst", Cell::Whole(u64::from(burst))),
             ("policy", Cell::Text(settings.name("policy").to_owned())),
             ("trials", Cell::Whole(trials.count)),
             ("recovered", Cell::Whole(recovered)),
-            ("all_out", Cell::Whole(stuck)),
-            ("mean_out", Cell::Number(outs.iter().sum::<u64>() as f64 / trials.count as f64)),
+            ("all_out", Cell::Whole(total_outages)),
+            ("mean_out", Cell::Number(mean_unavailable)),
             ("surely_sticks_from", Cell::Whole(threshold)),
         ]));
     }
@@ -151,58 +159,68 @@ impl Storm {
     fn run_trial(self, burst: u32, seed: u64) -> u64 {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let mut world = self.world(seed, &mut sink);
-        let mut applied = false;
-        while world.next_at().is_some_and(|at| at <= Instant::ZERO + END) {
-            if !applied && world.next_at().is_some_and(|at| at >= Instant::ZERO + BURST_AT) {
-                applied = true;
+        let burst_at = Instant::ZERO + BURST_AT;
+        let mut is_injected = false;
+        while let Some(next_at) = world.next_at()
+            && next_at <= Instant::ZERO + END
+        {
+            if !is_injected && next_at >= burst_at {
+                is_injected = true;
+                // The simulator divides the burst's requests among these servers, so each sends
+                // one.
                 let client = NodeSelector::Only(self.burst_servers(burst, seed));
-                let steps =
-                    vec![(StartCondition::NOW, FaultPrimitive::Burst { client, calls: burst })];
-                let plan = Plan { steps, ..Plan::default() };
-                let input = Input::Inject(FaultId(1), plan);
-                world.apply(Instant::ZERO + BURST_AT, &input, &mut sink);
+                let fault = FaultPrimitive::Burst { client, calls: burst };
+                world.apply(burst_at, &injection(FaultId(1), fault), &mut sink);
             }
             world.advance(&mut sink);
         }
-        let servers = (1..=self.servers).map(|k| world.client(Address::Client(k)));
+        let servers = (1..=self.servers).map(|number| world.client(Address::Client(number)));
         servers.filter(|server| server.is_unavailable).count() as u64
     }
 
-    /// Picks the servers that take part in the burst, based on the seed.
+    /// Picks the servers that take part in the burst, by sorting them on a random key.
     fn burst_servers(self, burst: u32, seed: u64) -> Vec<Address> {
-        let rng = crate::sim::rng::KeyedRng::new(seed);
-        let drawn = |k: u16| {
-            let identity = crate::sim::rng::Identity(u64::from(k));
-            rng.number(identity, crate::sim::rng::Purpose::Own, &(0..=u64::MAX - 1))
-        };
-        let mut order: Vec<(u64, u16)> = (1..=self.servers).map(|k| (drawn(k), k)).collect();
-        order.sort_unstable();
-        order.into_iter().take(burst as usize).map(|(_, k)| Address::Client(k)).collect()
+        let rng = KeyedRng::new(seed);
+        let random_key =
+            |server: u16| rng.number(Identity(server.into()), Purpose::Own, &(0..=u64::MAX - 1));
+        let mut shuffled: Vec<(u64, u16)> =
+            (1..=self.servers).map(|server| (random_key(server), server)).collect();
+        shuffled.sort_unstable();
+        shuffled.truncate(burst as usize);
+        shuffled.into_iter().map(|(_, server)| Address::Client(server)).collect()
     }
 
-    fn world(self, seed: u64, sink: &mut TraceSink) -> World<Responder, Server> {
-        let place = |k: u64| Span(self.refresh_interval.0 * k / u64::from(self.servers));
-        let clients = (0..self.servers).map(|k| Server {
-            me: Address::Client(k + 1),
-            first_request_at: place(u64::from(k)),
+    /// Creates the server at `index`, from 0. The servers' first requests are spread evenly over
+    /// one refresh interval.
+    fn server(self, index: u16) -> Server {
+        let me = Address::Client(index + 1);
+        let offset = self.refresh_interval.0 * u64::from(index) / u64::from(self.servers);
+        Server {
+            me,
+            first_request_at: Span(offset),
             refresh_interval: self.refresh_interval,
             timeout: self.timeout,
             backs_off: self.policy == Policy::Backoff,
-            latest_request: CallId { client: Address::Client(k + 1), serial: 0, attempt: 0 },
+            latest_request: CallId { client: me, serial: 0, attempt: 0 },
             is_waiting: false,
             is_unavailable: false,
             failures: 0,
-        });
+        }
+    }
+
+    fn world(self, seed: u64, sink: &mut TraceSink) -> World<Responder, Server> {
         let setup = Setup {
             protocol: Responder,
             disks: vec![None],
-            clients: clients.collect(),
+            clients: (0..self.servers).map(|index| self.server(index)).collect(),
             topology: Topology::default(),
             network: Network::plain(Latency::Fixed(Span(1))),
             disk: DiskSpec { sync: Latency::Fixed(Span::ZERO), mood: CrashDurability::Durable },
             monitors: Vec::new(),
+            // `call` is the service time per request. With `deadlines`, the service drops a request
+            // that has waited for longer than `patience`.
             service: Service {
-                call: Span(1_000_000 / self.capacity),
+                call: Span(MICROS_PER_SECOND / self.capacity),
                 room: QUEUE_CAPACITY,
                 deadlines: self.policy == Policy::CancelAndRetry,
                 patience: self.timeout,
@@ -214,7 +232,11 @@ impl Storm {
     }
 }
 
-/// A server that periodically sends a request to the service.
+/// A server that periodically sends a request to the service. To the simulator, it is a client.
+///
+/// It uses three timers: `Next` for its next periodic request, `Patience` for the request timeout,
+/// and `Retry` for the end of a backoff. The last two carry a request's serial number, so that a
+/// timer for an earlier request is ignored.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Server {
     me: Address,
@@ -227,6 +249,7 @@ struct Server {
     is_waiting: bool,
     /// Whether the server is unavailable: a request timed out and none has succeeded since.
     is_unavailable: bool,
+    /// The number of consecutive timeouts.
     failures: u32,
 }
 
@@ -247,16 +270,17 @@ impl Server {
         }
     }
 
-    fn timed_out(&mut self, out: &mut ClientOutbox) {
-        (self.is_unavailable, self.failures) = (true, self.failures + 1);
+    fn on_timeout(&mut self, out: &mut ClientOutbox) {
+        self.is_unavailable = true;
+        self.failures += 1;
         if !self.backs_off {
             return self.send_request(out);
         }
         // Invalidate the pending request, so that a late response is ignored.
         self.latest_request.serial += 1;
         let serial = self.latest_request.serial;
-        let most = Span(self.timeout.0 << self.failures.min(DOUBLINGS_MAX));
-        out.arm(ClientTimer::Retry { serial }, Span::ZERO..=most);
+        let backoff_max = Span(self.timeout.0 << self.failures.min(DOUBLINGS_MAX));
+        out.arm(ClientTimer::Retry { serial }, Span::ZERO..=backoff_max);
     }
 }
 
@@ -271,7 +295,7 @@ impl Client for Server {
             ClientEvent::Timeout(ClientTimer::Patience { serial })
                 if self.is_waiting && serial == self.latest_request.serial =>
             {
-                self.timed_out(out);
+                self.on_timeout(out);
             }
             ClientEvent::Timeout(ClientTimer::Retry { serial })
                 if serial == self.latest_request.serial =>
@@ -279,7 +303,8 @@ impl Client for Server {
                 self.send_request(out);
             }
             ClientEvent::Answer { call, .. } if self.is_waiting && call == self.latest_request => {
-                (self.is_waiting, self.is_unavailable) = (false, false);
+                self.is_waiting = false;
+                self.is_unavailable = false;
                 out.disarm(ClientTimer::Patience { serial: call.serial });
                 out.arm(ClientTimer::Next, self.refresh_interval..=self.refresh_interval);
             }
@@ -287,6 +312,7 @@ impl Client for Server {
         }
     }
 
+    /// Sends this server's share of the burst, unless it is already waiting for a response.
     fn burst(&mut self, _calls: u32, out: &mut ClientOutbox) {
         self.request_if_idle(out);
     }
@@ -297,6 +323,7 @@ impl Client for Server {
 #[derive(Clone, Copy, Debug)]
 struct Responder;
 
+/// A placeholder that `Protocol` requires. The service has no peers to send messages to.
 static NOTHING: MessageKind =
     MessageKind { name: "nothing", glyph: '·', nature: MessageClass::Probe, fields: &[] };
 

@@ -4,10 +4,15 @@
 //! act in cycles. The experiment uses this crate's gossip protocol and simulator. A message takes a
 //! hundredth of a cycle, so every exchange completes within its cycle.
 //!
+//! A *site* is a node. In *rumour mongering*, a site spreads a new update until it loses interest,
+//! so some sites may never get it. In *anti-entropy*, sites keep reconciling their data with random
+//! peers. The *residue* is the fraction of sites never reached, and the *traffic* is the number of
+//! times that the update was sent, per site.
+//!
 //! Non-goals: the mean time until a site receives the update. With the paper's definition it is
 //! lower than in the paper's tables, under every interpretation of the rules that was tried.
 
-use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings, parameter_title};
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::reference_values::{Published, rumour as published};
 use crate::experiments::{Experiment, Measured, Trials};
@@ -86,6 +91,14 @@ const NEVER: Span = Span::secs(60);
 const CYCLES_MAX: u64 = 500;
 /// The key of the one data item whose update is spread.
 const KEY: u64 = 1;
+/// The number of sites in the paper's tables.
+const PAPER_SITES: u64 = 1_000;
+
+/// The values of the `way` parameter.
+const DIRECTION_NAMES: [&str; 3] = ["push", "pull", "push-pull"];
+/// The directions, in the order of `DIRECTION_NAMES`.
+const DIRECTIONS: [ExchangeDirection; 3] =
+    [ExchangeDirection::Push, ExchangeDirection::Pull, ExchangeDirection::PushPull];
 
 /// The number of sites and the gossip settings for a trial.
 #[derive(Clone, Debug)]
@@ -106,70 +119,77 @@ struct Tally {
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let word = |name, words: &[&'static str]| choice_index(settings, name, words);
-    let rumours = word("by", &["rumour", "anti-entropy"])? == 0;
-    let way = [ExchangeDirection::Push, ExchangeDirection::Pull, ExchangeDirection::PushPull]
-        [word("way", &["push", "pull", "push-pull"])?];
-    let feedback = word("counts", &["feedback", "blind"])? == 0;
-    let counter = word("interest", &["counter", "coin"])? == 0;
-    let cycle = word("knows", &["cycle", "now"])? == 0;
-    let spec = |k| GossipSpec {
-        rumours,
-        rumour: way,
-        feedback,
-        counter,
-        k,
-        period: CYCLE,
-        reset: cycle,
-        anti_entropy: !rumours,
-        exchange: way,
-        exchange_period: if rumours { NEVER } else { CYCLE },
-        synchronous: cycle,
-        ..GossipSpec::default()
-    };
-    let ks = if rumours { settings.wholes("k") } else { &[1] };
-    let (mut rows, mut lines) = (Vec::new(), Vec::new());
-    for sites in settings.wholes("sites").iter().copied() {
-        for k in ks {
-            let epidemic = Epidemic { sites: sites as u16, spec: spec(*k as u16) };
+    let spec = gossip_spec(settings)?;
+    let is_push = spec.rumour == ExchangeDirection::Push;
+    // The paper's tables are for push rumour mongering in which all sites act in step.
+    let matches_paper = spec.rumours && is_push && spec.synchronous;
+    // Anti-entropy does not use `k`, so one value is enough.
+    let k_values = if spec.rumours { settings.wholes("k") } else { &[1] };
+
+    let mut rows = Vec::new();
+    let mut published_rows = Vec::new();
+    for &sites in settings.wholes("sites") {
+        for &k in k_values {
+            let epidemic =
+                Epidemic { sites: sites as u16, spec: GossipSpec { k: k as u16, ..spec.clone() } };
             let tallies = trials.run(|seed| epidemic.spread(seed));
-            rows.push(if rumours {
-                rumour_row(sites, *k, &tallies, way == ExchangeDirection::Push, feedback)
+            if spec.rumours {
+                rows.push(rumour_row(sites, k, &tallies, is_push, spec.feedback));
             } else {
-                anti_entropy_row(sites, &tallies, way)
-            });
-            let of_the_tables =
-                rumours && way == ExchangeDirection::Push && sites == 1_000 && cycle;
-            lines.extend(of_the_tables.then(|| published::line(feedback, counter, *k)).flatten());
+                rows.push(anti_entropy_row(sites, &tallies, is_push));
+            }
+            if matches_paper && sites == PAPER_SITES {
+                published_rows.extend(published::line(spec.feedback, spec.counter, k));
+            }
         }
     }
-    let published =
-        (!lines.is_empty()).then_some(Published { source: published::SOURCE, rows: lines });
-    Ok(Measured { rows, published })
+    Ok(Measured { rows, published: Published::if_any(published::SOURCE, published_rows) })
 }
 
-/// Returns the index of a setting's value in `words`.
-fn choice_index(
-    settings: &Settings,
-    name: &'static str,
-    words: &[&'static str],
-) -> Result<usize, String> {
-    let (found, name) =
-        (settings.name(name), crate::experiments::harness::parameter::parameter_title(name));
-    words
-        .iter()
-        .position(|word| *word == found)
-        .ok_or_else(|| format!("{name}: found `{found}`, expected one of {}", words.join(", ")))
+/// Builds the protocol's settings, except for `k`, which varies from row to row.
+fn gossip_spec(settings: &Settings) -> Result<GossipSpec, String> {
+    let is_rumour = is_first_choice(settings, "by", ["rumour", "anti-entropy"])?;
+    let direction = DIRECTIONS[choice_index(settings, "way", &DIRECTION_NAMES)?];
+    let feedback = is_first_choice(settings, "counts", ["feedback", "blind"])?;
+    let counter = is_first_choice(settings, "interest", ["counter", "coin"])?;
+    let is_informed_per_cycle = is_first_choice(settings, "knows", ["cycle", "now"])?;
+    Ok(GossipSpec {
+        rumours: is_rumour,
+        rumour: direction,
+        feedback,
+        counter,
+        period: CYCLE,
+        reset: is_informed_per_cycle,
+        anti_entropy: !is_rumour,
+        exchange: direction,
+        exchange_period: if is_rumour { NEVER } else { CYCLE },
+        synchronous: is_informed_per_cycle,
+        ..GossipSpec::default()
+    })
 }
 
-fn mean(tallies: &[Tally], of: impl Fn(&Tally) -> u64) -> f64 {
-    tallies.iter().map(of).sum::<u64>() as f64 / tallies.len() as f64
+/// Returns whether a setting has the first of its two valid values.
+fn is_first_choice(settings: &Settings, name: &str, choices: [&str; 2]) -> Result<bool, String> {
+    Ok(choice_index(settings, name, &choices)? == 0)
+}
+
+/// Returns the index of a setting's value in `choices`.
+fn choice_index(settings: &Settings, name: &str, choices: &[&str]) -> Result<usize, String> {
+    let value = settings.name(name);
+    choices.iter().position(|choice| *choice == value).ok_or_else(|| {
+        let title = parameter_title(name);
+        format!("{title}: found `{value}`, expected one of {}", choices.join(", "))
+    })
+}
+
+fn mean(tallies: &[Tally], field: impl Fn(&Tally) -> u64) -> f64 {
+    tallies.iter().map(field).sum::<u64>() as f64 / tallies.len() as f64
 }
 
 /// Builds the result row for rumour mongering, including two predictions of Demers et al. The
 /// formula residue = e^-traffic is shown only for push. The solution of their differential equation
 /// is shown only for push with feedback.
-fn rumour_row(sites: u64, k: u64, tallies: &[Tally], pushed: bool, feedback: bool) -> Row {
+fn rumour_row(sites: u64, k: u64, tallies: &[Tally], is_push: bool, feedback: bool) -> Row {
     let residue = mean(tallies, |tally| tally.unreached) / sites as f64;
     let traffic = mean(tallies, |tally| tally.sent) / sites as f64;
     Row(vec![
@@ -179,19 +199,19 @@ fn rumour_row(sites: u64, k: u64, tallies: &[Tally], pushed: bool, feedback: boo
         ("residue", Cell::Number(residue)),
         ("traffic", Cell::Number(traffic)),
         ("t_last", Cell::Number(mean(tallies, |tally| tally.last_cycle))),
-        ("exp_minus_traffic", Cell::from(pushed.then(|| libm::exp(-traffic)))),
-        ("differential_equation", Cell::from((pushed && feedback).then(|| published::residue(k)))),
+        ("exp_minus_traffic", Cell::from(is_push.then(|| libm::exp(-traffic)))),
+        ("differential_equation", Cell::from((is_push && feedback).then(|| published::residue(k)))),
     ])
 }
 
-fn anti_entropy_row(sites: u64, tallies: &[Tally], way: ExchangeDirection) -> Row {
-    let push = (way == ExchangeDirection::Push).then(|| published::push_cycles(sites));
+fn anti_entropy_row(sites: u64, tallies: &[Tally], is_push: bool) -> Row {
+    let predicted_cycles = is_push.then(|| published::push_cycles(sites));
     Row(vec![
         ("sites", Cell::Whole(sites)),
         ("trials", Cell::Whole(tallies.len() as u64)),
         ("cycles", Cell::Number(mean(tallies, |tally| tally.last_cycle))),
         ("residue", Cell::Number(mean(tallies, |tally| tally.unreached) / sites as f64)),
-        ("log2_plus_ln", Cell::from(push)),
+        ("log2_plus_ln", Cell::from(predicted_cycles)),
     ])
 }
 
@@ -200,6 +220,21 @@ impl Epidemic {
     /// until every site has it.
     fn spread(&self, seed: u64) -> Tally {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
+        let mut world = self.world(seed, &mut sink);
+        for cycle in 1..=CYCLES_MAX {
+            // Stop one microsecond before the next cycle begins.
+            let end = Instant(cycle * CYCLE.0 - 1);
+            while world.next_at().is_some_and(|at| at <= end) {
+                world.advance(&mut sink);
+            }
+            if self.is_over(&world) {
+                break;
+            }
+        }
+        self.tally(&world)
+    }
+
+    fn world(&self, seed: u64, sink: &mut TraceSink) -> World<Gossip, Writer> {
         let setup = Setup {
             protocol: Gossip::new(self.sites, self.spec.clone()),
             disks: vec![None; usize::from(self.sites)],
@@ -211,27 +246,30 @@ impl Epidemic {
             service: Service::default(),
             seed,
         };
-        let mut world = World::new(setup, &mut sink);
-        for cycle in 1..=CYCLES_MAX {
-            let end = Instant(cycle * CYCLE.0 - 1);
-            while world.next_at().is_some_and(|at| at <= end) {
-                world.advance(&mut sink);
-            }
-            let mut sites = (1..=self.sites).map(|k| world.state(Address::Node(k)));
-            let over = if self.spec.rumours {
-                sites.all(|site| site.hot.is_empty())
-            } else {
-                sites.all(|site| site.items.contains_key(&KEY))
-            };
-            if over {
-                break;
-            }
+        World::new(setup, sink)
+    }
+
+    fn is_over(&self, world: &World<Gossip, Writer>) -> bool {
+        let mut sites = (1..=self.sites).map(|number| world.state(Address::Node(number)));
+        if self.spec.rumours {
+            // A rumour is "hot" while a site is still spreading it.
+            sites.all(|site| site.hot.is_empty())
+        } else {
+            sites.all(|site| site.items.contains_key(&KEY))
         }
+    }
+
+    fn tally(&self, world: &World<Gossip, Writer>) -> Tally {
         let mut tally = Tally { unreached: 0, sent: 0, last_cycle: 0 };
-        for site in (1..=self.sites).map(|k| world.state(Address::Node(k))) {
-            tally.sent += site.told;
+        for number in 1..=self.sites {
+            let site = world.state(Address::Node(number));
+            let rumours_sent = site.told;
+            tally.sent += rumours_sent;
             match site.items.get(&KEY) {
-                Some(item) => tally.last_cycle = tally.last_cycle.max(item.learnt.0 / CYCLE.0),
+                Some(item) => {
+                    let received_in_cycle = item.learnt.0 / CYCLE.0;
+                    tally.last_cycle = tally.last_cycle.max(received_in_cycle);
+                }
                 None => tally.unreached += 1,
             }
         }

@@ -10,6 +10,7 @@
 
 use crate::experiments::harness::idle_client::Silent;
 use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings, written};
+use crate::experiments::harness::scenarios::{crash, injection};
 use crate::experiments::harness::statistics::share;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::reference_values::{Published, split_vote as published};
@@ -17,9 +18,8 @@ use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::raft::{Raft, RaftSpec};
 use crate::sim::model::disk::DiskSpec;
 use crate::sim::{
-    Address, CrashDurability, FaultId, FaultPrimitive, Input, Instant, Latency, Network,
-    NodeSelector, Plan, ProcessState, Role, Service, Setup, Sim, Span, SpanRange, StartCondition,
-    Topology, TraceLevel, TraceSink, World,
+    Address, CrashDurability, FaultId, Instant, Latency, Network, Role, Service, Setup, Sim, Span,
+    SpanRange, Topology, TraceLevel, TraceSink, World,
 };
 
 /// The definition of `faultlab experiment split-vote`.
@@ -71,25 +71,36 @@ struct Election {
 /// The result of one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Tally {
-    split: bool,
+    is_split: bool,
     /// The time at which the first server became a candidate, minus the minimum election timeout.
     first_candidacy: Span,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let (servers, failed) = (settings.whole("servers"), settings.whole("failed"));
+    let servers = settings.whole("servers");
+    let failed = settings.whole("failed");
     if failed >= servers {
         return Err(format!(
             "failed: found `{failed}`, expected less than the {servers} servers, so that one is up"
         ));
     }
     let latency = settings.ranges("latency")[0];
-    let vote = Election { servers: servers as u16, failed: failed as u16, latency };
-    let tallies = trials.run(|seed| vote.run_trial(seed));
-    let split = tallies.iter().filter(|tally| tally.split).count() as u64;
-    let (p_split, p_split_stderr) = share(split, trials.count);
-    let first: u64 = tallies.iter().map(|tally| tally.first_candidacy.0).sum();
-    let formula = (latency.0 >= latency.1).then(|| published::chance(servers, failed, latency.0));
+
+    let election = Election { servers: servers as u16, failed: failed as u16, latency };
+    let tallies = trials.run(|seed| election.run_trial(seed));
+    let splits = tallies.iter().filter(|tally| tally.is_split).count() as u64;
+    let (p_split, p_split_stderr) = share(splits, trials.count);
+    // The mean time of the first timeout, as a fraction of the timeout range.
+    let total_wait: u64 = tallies.iter().map(|tally| tally.first_candidacy.0).sum();
+    let first_timeout = total_wait as f64 / (trials.count * TIMEOUT_RANGE.0) as f64;
+
+    // The formula applies only to a fixed latency.
+    let (latency_min, latency_max) = latency;
+    let is_fixed = latency_min >= latency_max;
+    let formula = is_fixed.then(|| published::chance(servers, failed, latency_min));
+
+    // The expected first timeout is the mean of the minimum of `n` uniform values, `1 / (n + 1)`,
+    // where `n` is the number of running servers.
     let row = Row(vec![
         ("servers", Cell::Whole(servers)),
         ("failed", Cell::Whole(failed)),
@@ -98,57 +109,51 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
         ("p_split", Cell::Number(p_split)),
         ("p_split_stderr", Cell::Number(p_split_stderr)),
         ("p_split_formula", Cell::from(formula)),
-        ("first_timeout", Cell::Number(first as f64 / (trials.count * TIMEOUT_RANGE.0) as f64)),
+        ("first_timeout", Cell::Number(first_timeout)),
         ("expected_first_timeout", Cell::Number(1.0 / (servers - failed + 1) as f64)),
     ]);
-    let stated = published::stated(servers, failed, latency).or_else(|| {
-        let share = published::chance(servers, failed, latency.0);
-        formula.map(|_| Row(vec![("p_split", Cell::Number(share))]))
-    });
-    let published = stated.map(|row| Published { source: published::SOURCE, rows: vec![row] });
+    // Compare with the value that the dissertation states, or else with its formula.
+    let formula_row = formula.map(|p_split| Row(vec![("p_split", Cell::Number(p_split))]));
+    let published = published::stated(servers, failed, latency)
+        .or(formula_row)
+        .map(|row| Published { source: published::SOURCE, rows: vec![row] });
     Ok(Measured { rows: vec![row], published })
 }
 
 impl Election {
-    /// Runs one election.
+    /// Runs until a leader is elected or a second term begins.
     fn run_trial(self, seed: u64) -> Tally {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let mut world = self.world(seed, &mut sink);
+        let survivors = self.servers - self.failed;
         if self.failed > 0 {
-            let down = (self.servers - self.failed + 1..=self.servers).map(Address::Node);
-            let primitive = FaultPrimitive::Power {
-                node: NodeSelector::Only(down.collect()),
-                to: ProcessState::Down,
-            };
-            let plan = Plan {
-                steps: vec![(StartCondition::After(Span::ZERO), primitive)],
-                ..Plan::default()
-            };
-            world.apply(Instant::ZERO, &Input::Inject(FaultId(1), plan), &mut sink);
+            let down = (survivors + 1..=self.servers).map(Address::Node).collect();
+            world.apply(Instant::ZERO, &injection(FaultId(1), crash(down)), &mut sink);
         }
-        let up: Vec<Address> = (1..=self.servers - self.failed).map(Address::Node).collect();
+
         let mut first_candidacy = None;
         loop {
             let has_advanced = world.advance(&mut sink);
             assert!(has_advanced, "a server that is up has a timer or a message to come");
-            let at = world.now();
-            let has_timed_out = |who: &Address| world.state(*who).term > 0;
-            if first_candidacy.is_none() && up.iter().any(has_timed_out) {
-                first_candidacy = Some(at.since(Instant::ZERO + TIMEOUT_MIN));
+
+            let states = || (1..=survivors).map(|node| world.state(Address::Node(node)));
+            // Servers start in term 0, and a candidate begins term 1. If term 2 begins before there
+            // is a leader, the vote in term 1 was split.
+            if first_candidacy.is_none() && states().any(|state| state.term > 0) {
+                first_candidacy = Some(world.now().since(Instant::ZERO + TIMEOUT_MIN));
             }
-            let led = |who: &Address| world.state(*who).role == Role::Leader;
-            let over = |who: &Address| world.state(*who).term > 1;
-            let elected = up.iter().any(led);
-            if elected || up.iter().any(over) {
+            let has_leader = states().any(|state| state.role == Role::Leader);
+            if has_leader || states().any(|state| state.term > 1) {
                 let first_candidacy =
                     first_candidacy.expect("every election starts with a timeout");
-                return Tally { split: !elected, first_candidacy };
+                return Tally { is_split: !has_leader, first_candidacy };
             }
         }
     }
 
     fn world(self, seed: u64, sink: &mut TraceSink) -> World<Raft, Silent> {
-        let share = |share: f64| Span(libm::round(share * TIMEOUT_RANGE.0 as f64) as u64);
+        let duration = |fraction: f64| Span(libm::round(fraction * TIMEOUT_RANGE.0 as f64) as u64);
+        let (latency_min, latency_max) = self.latency;
         let spec = RaftSpec {
             election_timeout: SpanRange(TIMEOUT_MIN..=TIMEOUT_MIN + TIMEOUT_RANGE),
             heartbeat: TIMEOUT_RANGE,
@@ -160,7 +165,7 @@ impl Election {
             clients: Vec::new(),
             monitors: Vec::new(),
             topology: Topology::default(),
-            network: Network::plain(Latency::Uniform(share(self.latency.0), share(self.latency.1))),
+            network: Network::plain(Latency::Uniform(duration(latency_min), duration(latency_max))),
             disk: DiskSpec { sync: Latency::Fixed(Span::ZERO), mood: CrashDurability::Durable },
             service: Service::default(),
             seed,

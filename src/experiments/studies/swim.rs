@@ -3,18 +3,21 @@
 //! In each trial a group runs for some protocol periods, and then one member crashes just before a
 //! period begins. The experiment uses this crate's SWIM and simulator, with the periods of all
 //! members aligned so that they can be counted.
+//!
+//! In each *protocol period*, every member probes one other member with a ping. If no ack arrives,
+//! it asks some *helpers* to ping that member too, and suspects it if they also fail.
 
 use crate::experiments::harness::idle_client::Silent;
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::scenarios::{crash, injection};
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::reference_values::{Published, swim as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::swim::{Health, Swim, SwimSpec};
 use crate::sim::model::disk::DiskSpec;
 use crate::sim::{
-    Address, CrashDurability, FaultId, FaultPrimitive, Input, Instant, Latency, Network,
-    NodeSelector, Plan, ProcessState, Rate, Service, Setup, Sim, Span, StartCondition, Topology,
-    TraceLevel, TraceSink, World,
+    Address, CrashDurability, FaultId, Instant, Latency, Network, Rate, Service, Setup, Sim, Span,
+    Topology, TraceLevel, TraceSink, World,
 };
 
 /// The definition of `faultlab experiment swim`.
@@ -73,6 +76,7 @@ struct Group {
     members: u16,
     spec: SwimSpec,
     loss: Rate,
+    /// The number of protocol periods before the crash.
     periods: u64,
 }
 
@@ -84,7 +88,8 @@ struct Tally {
     unanswered: u64,
     /// Number of messages sent by all members before the crash.
     sent: u64,
-    /// The period, counted from the crash, in which the crashed member was first probed.
+    /// The period, counted from 1 at the crash, in which the crashed member was first probed. It is
+    /// 0 until then.
     first_detection: u64,
     /// The protocol period, counted from the crash, by which no member still considered the crashed
     /// member alive.
@@ -92,12 +97,13 @@ struct Tally {
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let in_turn = match settings.name("order") {
+    let is_round_robin = match settings.name("order") {
         "random" => false,
         "turn" => true,
         other => return Err(format!("order: found `{other}`, expected one of random, turn")),
     };
-    let loss = settings.number("loss").expect("it has no word");
+    let loss = settings.float("loss");
+
     let mut rows = Vec::new();
     for members in settings.wholes("members") {
         for helpers in settings.wholes("helpers") {
@@ -106,7 +112,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
                 spec: SwimSpec {
                     period: PERIOD,
                     helpers: *helpers as u16,
-                    round_robin: in_turn,
+                    round_robin: is_round_robin,
                     synchronous: true,
                     ..SwimSpec::default()
                 },
@@ -117,40 +123,38 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
             rows.push(group.row(loss, &tallies));
         }
     }
-    let of_the_paper = !in_turn;
-    let published = of_the_paper.then(|| Published {
+
+    // The paper's formula assumes that probe targets are random.
+    let published = (!is_round_robin).then(|| Published {
         source: published::SOURCE,
-        rows: settings
-            .wholes("members")
-            .iter()
-            .map(|members| {
-                let first = published::first_detection(*members);
-                Row(vec![
-                    ("members", Cell::Whole(*members)),
-                    ("first_detection", Cell::Number(first)),
-                ])
-            })
-            .collect(),
+        rows: settings.wholes("members").iter().copied().map(published_row).collect(),
     });
     Ok(Measured { rows, published })
 }
 
+fn published_row(members: u64) -> Row {
+    Row(vec![
+        ("members", Cell::Whole(members)),
+        ("first_detection", Cell::Number(published::first_detection(members))),
+    ])
+}
+
 impl Group {
     fn row(&self, loss: f64, tallies: &[Tally]) -> Row {
-        let sum = |of: fn(&Tally) -> u64| tallies.iter().map(of).sum::<u64>() as f64;
-        let (trials, members) = (tallies.len() as f64, f64::from(self.members));
-        let helpers = u64::from(self.spec.helpers).min(u64::from(self.members) - 2);
+        let sum = |field: fn(&Tally) -> u64| tallies.iter().map(field).sum::<u64>() as f64;
+        let mean = |field: fn(&Tally) -> u64| sum(field) / tallies.len() as f64;
+        let sent_per_member_and_period =
+            mean(|tally| tally.sent) / f64::from(self.members) / self.periods as f64;
         let unanswered = sum(|tally| tally.unanswered) / sum(|tally| tally.probes).max(1.0);
+        // Neither the prober nor its target can be a helper.
+        let helpers = u64::from(self.spec.helpers).min(u64::from(self.members) - 2);
         Row(vec![
             ("members", Cell::Whole(u64::from(self.members))),
             ("helpers", Cell::Whole(u64::from(self.spec.helpers))),
             ("trials", Cell::Whole(tallies.len() as u64)),
-            ("first_detection", Cell::Number(sum(|tally| tally.first_detection) / trials)),
-            ("all_know", Cell::Number(sum(|tally| tally.full_detection) / trials)),
-            (
-                "sent",
-                Cell::Number(sum(|tally| tally.sent) / trials / members / self.periods as f64),
-            ),
+            ("first_detection", Cell::Number(mean(|tally| tally.first_detection))),
+            ("all_know", Cell::Number(mean(|tally| tally.full_detection))),
+            ("sent", Cell::Number(sent_per_member_and_period)),
             ("unanswered", Cell::Number(unanswered)),
             ("expected_unanswered", Cell::Number(published::unanswered(loss, helpers))),
         ])
@@ -177,46 +181,64 @@ impl Group {
     fn run_trial(&self, seed: u64) -> Tally {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let mut world = self.world(seed, &mut sink);
-        let run_to = |world: &mut World<Swim, Silent>, sink: &mut TraceSink, end: Instant| {
-            while world.next_at().is_some_and(|at| at < end) {
-                world.advance(sink);
-            }
-        };
+
         // Crash the last member after `self.periods` protocol periods. The first period starts at
         // time `PERIOD`, hence the `+ 1`. Events due exactly at the crash time run after the crash.
-        let crash = Instant((self.periods + 1) * PERIOD.0);
-        run_to(&mut world, &mut sink, crash);
-        let mut tally =
-            Tally { probes: 0, unanswered: 0, sent: 0, first_detection: 0, full_detection: 0 };
-        for member in (1..=self.members).map(|k| world.state(Address::Node(k))) {
-            tally.probes += member.probes;
-            tally.unanswered += member.unanswered;
-            tally.sent += member.sent;
-        }
-        let dead = Address::Node(self.members);
-        let primitive =
-            FaultPrimitive::Power { node: NodeSelector::Only(vec![dead]), to: ProcessState::Down };
-        let plan = Plan { steps: vec![(StartCondition::NOW, primitive)], ..Plan::default() };
-        world.apply(crash, &Input::Inject(FaultId(1), plan), &mut sink);
+        let crash_at = Instant((self.periods + 1) * PERIOD.0);
+        run_to(&mut world, &mut sink, crash_at);
+        let mut tally = self.count_messages(&world);
+        let last_member = Address::Node(self.members);
+        world.apply(crash_at, &injection(FaultId(1), crash(vec![last_member])), &mut sink);
+
         for period in 1..=PERIODS_MAX {
             // Run to the end of this period, then check whether any member is probing the crashed
             // one. The first such period is the first detection; earlier suspicions do not count.
-            run_to(&mut world, &mut sink, crash + Span(period * PERIOD.0));
-            let probes = |k| world.state(Address::Node(k)).probe.map(|probe| probe.target);
-            if tally.first_detection == 0
-                && (1..self.members).any(|k| probes(k) == Some(self.members))
-            {
+            let period_end = crash_at + Span(period * PERIOD.0);
+            run_to(&mut world, &mut sink, period_end);
+            if tally.first_detection == 0 && self.is_last_member_probed(&world) {
                 tally.first_detection = period;
             }
+
             // Run just past the end of the period, because a probe is evaluated only when the next
             // period begins.
-            run_to(&mut world, &mut sink, crash + Span(period * PERIOD.0 + 1));
-            let knows = |k| world.state(Address::Node(k)).health(self.members) != Health::Alive;
-            if tally.first_detection > 0 && (1..self.members).all(knows) {
+            run_to(&mut world, &mut sink, period_end + Span(1));
+            if tally.first_detection > 0 && self.is_last_member_suspected_by_all(&world) {
                 tally.full_detection = period;
                 break;
             }
         }
         tally
+    }
+
+    /// Returns a tally with the message counts so far, and no detection times.
+    fn count_messages(&self, world: &World<Swim, Silent>) -> Tally {
+        let mut tally =
+            Tally { probes: 0, unanswered: 0, sent: 0, first_detection: 0, full_detection: 0 };
+        for number in 1..=self.members {
+            let member = world.state(Address::Node(number));
+            tally.probes += member.probes;
+            tally.unanswered += member.unanswered;
+            tally.sent += member.sent;
+        }
+        tally
+    }
+
+    fn is_last_member_probed(&self, world: &World<Swim, Silent>) -> bool {
+        let last = self.members;
+        let mut others = (1..last).map(|number| world.state(Address::Node(number)));
+        others.any(|member| member.probe.is_some_and(|probe| probe.target == last))
+    }
+
+    fn is_last_member_suspected_by_all(&self, world: &World<Swim, Silent>) -> bool {
+        let last = self.members;
+        let mut others = (1..last).map(|number| world.state(Address::Node(number)));
+        others.all(|member| member.health(last) != Health::Alive)
+    }
+}
+
+/// Processes the events that are due before `end`.
+fn run_to(world: &mut World<Swim, Silent>, sink: &mut TraceSink, end: Instant) {
+    while world.next_at().is_some_and(|at| at < end) {
+        world.advance(sink);
     }
 }

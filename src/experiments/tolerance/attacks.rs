@@ -1,6 +1,16 @@
 //! The standard attacks of each failure class, and the cells to which they do not apply.
+//!
+//! A *cell* of the tolerance table is one protocol against one failure class. An *attack* is a set
+//! of faults that are injected together. A protocol's *bound* is the number of faulty nodes that it
+//! is designed to tolerate.
+//!
+//! `plan` returns the attacks of a cell, on one node or on one more than the bound. Each attack has
+//! its faults in scenario file syntax, and a sentence such as "At 3 s, the leader crashes
+//! permanently." The function `attacks` lists them by failure class.
 
-use super::clusters::{Cluster, Service, ZONES};
+use itertools::Itertools;
+
+use super::clusters::{Cluster, Service, Target, ZONES};
 use super::{Strength, Verdict};
 use crate::english;
 use crate::faults::Class;
@@ -10,9 +20,13 @@ use crate::sim::Span;
 /// When every fault starts. By then each protocol has a leader, if it needs one.
 pub(super) const START: Span = Span::secs(3);
 
+/// The second target in Byzantine generals, besides the commander.
+const LIEUTENANT: Target = Target { selector: r#"Node("n2")"#, name: "a lieutenant" };
+
 /// The faults of one run.
 #[derive(Debug)]
 pub(super) struct Attack {
+    /// A description of the faults, for the user.
     pub(super) sentence: String,
     /// The entries of the scenario's `faults` list.
     pub(super) faults: String,
@@ -43,47 +57,64 @@ struct Targets {
 
 /// Returns the attacks on one protocol with one failure class.
 pub(super) fn plan(cluster: &Cluster, class: &Class, strength: Strength) -> Plan {
-    let standard = || {
-        let lieutenant = (cluster.service == Service::Orders && class.name != "overload")
-            .then_some((r#"Node("n2")"#, "a lieutenant"));
-        let targets = [cluster.target].into_iter().chain(lieutenant).map(Targets::one);
-        targets.flat_map(|target| attacks(cluster, class, &target)).collect()
-    };
-    let exempt = |verdict, reason: &str, attacks| Plan {
-        attacks,
-        exemption: Some(verdict),
-        note: Some(reason.to_owned()),
-    };
     if let Some(reason) = no_claim(cluster.service, class) {
         // If there are clients, the run still shows what the protocol misses.
-        let attacks = if cluster.service == Service::Membership { Vec::new() } else { standard() };
-        return exempt(Verdict::NotApplicable, reason, attacks);
+        let has_clients = cluster.service != Service::Membership;
+        let attacks = if has_clients { single_node_attacks(cluster, class) } else { Vec::new() };
+        let note = Some(reason.to_owned());
+        return Plan { attacks, exemption: Some(Verdict::NotApplicable), note };
     }
-    if strength == Strength::OneFault {
-        return Plan { attacks: standard(), exemption: None, note: None };
+    match strength {
+        Strength::OneFault => {
+            Plan { attacks: single_node_attacks(cluster, class), exemption: None, note: None }
+        }
+        Strength::BeyondBound => plan_beyond_bound(cluster, class),
     }
+}
+
+/// Plans attacks on one node more than the protocol's bound.
+fn plan_beyond_bound(cluster: &Cluster, class: &Class) -> Plan {
     let nodes = cluster.nodes(class);
     let (bound, noun) = match class.name {
         "gray" | "overload" => {
-            let reason = "No bound on the number of faulty nodes covers this class. The harm \
-                          depends on the load and on how clients retry.";
-            return exempt(Verdict::NoBound, reason, Vec::new());
+            return plan_without_bound(
+                "No bound on the number of faulty nodes covers this class. The harm depends on \
+                 the load and on how clients retry.",
+            );
         }
         "byzantine" => (cluster.bound(nodes).liars, "Byzantine node"),
         _ => (cluster.bound(nodes).down, "faulty node"),
     };
+    // The protocol tolerates faults on all nodes but one, so exceeding the bound would leave no
+    // correct node to judge.
     if bound + 1 == nodes {
-        let reason = "The protocol's guarantees do not depend on a quorum, so it has no bound on \
-                      the number of faulty nodes.";
-        return exempt(Verdict::NoBound, reason, Vec::new());
+        return plan_without_bound(
+            "The protocol's guarantees do not depend on a quorum, so it has no bound on the \
+             number of faulty nodes.",
+        );
     }
     if bound == 0 {
         let note = format!("One {noun} already exceeds the bound.");
-        return Plan { attacks: standard(), exemption: None, note: Some(note) };
+        let attacks = single_node_attacks(cluster, class);
+        return Plan { attacks, exemption: None, note: Some(note) };
     }
     let note = format!("At most {} of {nodes}.", english::count(bound, noun));
     let attacks = attacks(cluster, class, &Targets::several(cluster, class, bound + 1));
     Plan { attacks, exemption: None, note: Some(note) }
+}
+
+fn plan_without_bound(reason: &str) -> Plan {
+    Plan { attacks: Vec::new(), exemption: Some(Verdict::NoBound), note: Some(reason.to_owned()) }
+}
+
+/// Returns the attacks on the cluster's usual target. In Byzantine generals that is the commander,
+/// so a lieutenant is attacked too, except with overload, which targets no node.
+fn single_node_attacks(cluster: &Cluster, class: &Class) -> Vec<Attack> {
+    let mut all = attacks(cluster, class, &Targets::one(cluster.target));
+    if cluster.service == Service::Orders && class.name != "overload" {
+        all.extend(attacks(cluster, class, &Targets::one(LIEUTENANT)));
+    }
+    all
 }
 
 /// Returns why a protocol makes no claim about a failure class, if it makes none.
@@ -104,10 +135,12 @@ fn no_claim(service: Service, class: &Class) -> Option<&'static str> {
 }
 
 impl Targets {
-    fn one((all, name): (&str, &str)) -> Targets {
-        Targets { each: vec![all.to_owned()], all: all.to_owned(), name: name.to_owned() }
+    fn one(Target { selector, name }: Target) -> Targets {
+        Targets { each: vec![selector.to_owned()], all: selector.to_owned(), name: name.to_owned() }
     }
 
+    /// Selects `count` consecutive nodes, starting at the cluster's `first_target` or at the
+    /// commander.
     fn several(cluster: &Cluster, class: &Class, count: u16) -> Targets {
         let first = if targets_commander(cluster, class) { 1 } else { cluster.first_target };
         let names: Vec<String> = (first..first + count).map(|n| format!("n{n}")).collect();
@@ -118,16 +151,20 @@ impl Targets {
         }
     }
 
-    /// Builds an attack from a sentence and a fault.
+    /// Builds an attack from the predicate of a sentence about the targets, and a fault.
     ///
-    /// In the sentence, `[a|b]` stands for `a` if there is one target and `b` if there are several.
-    /// In the fault, `EACH` stands for one target, and the fault is repeated for the others. `ALL`
-    /// stands for all targets at once.
+    /// In the predicate, `[a|b]` stands for `a` if there is one target and `b` if there are
+    /// several. In the fault, `EACH` stands for one target, and the fault is repeated for the
+    /// others. `ALL` stands for all targets at once.
     fn attack(&self, predicate: &str, fault: &str, lasts: Option<Span>) -> Attack {
-        let form = usize::from(self.each.len() > 1);
-        let parts = predicate.split(['[', ']']);
-        let predicate: String =
-            parts.map(|part| part.split('|').nth(form).unwrap_or(part)).collect();
+        let predicate: String = predicate
+            .split(['[', ']'])
+            .map(|part| match part.split_once('|') {
+                Some((_, plural)) if self.each.len() > 1 => plural,
+                Some((singular, _)) => singular,
+                None => part,
+            })
+            .collect();
         let faults: Vec<String> = if fault.contains("EACH") {
             self.each.iter().map(|target| fault.replace("EACH", target)).collect()
         } else {
@@ -137,6 +174,8 @@ impl Targets {
     }
 }
 
+/// Returns whether an attack on several nodes includes the commander of the Byzantine generals,
+/// which is node 1. Only Byzantine attacks do; the others target lieutenants.
 fn targets_commander(cluster: &Cluster, class: &Class) -> bool {
     cluster.service == Service::Orders && class.name == "byzantine"
 }
@@ -144,19 +183,23 @@ fn targets_commander(cluster: &Cluster, class: &Class) -> bool {
 impl Attack {
     /// Schedules `faults`, and heals them after `lasts`.
     fn new(clause: &str, faults: &[String], lasts: Option<Span>) -> Attack {
-        let until = lasts.map(|lasts| format!(r#"until: "{}","#, Span(START.0 + lasts.0)));
-        let until = until.unwrap_or_default();
-        let faults = faults.iter().zip(1..).map(|(fault, number)| {
+        let until = match lasts {
+            Some(lasts) => format!(r#"until: "{}","#, START + lasts),
+            None => String::new(),
+        };
+        let mut faults = faults.iter().zip(1..).map(|(fault, number)| {
             format!(r#"(id: "attack-{number}", at: "{START}", {until} fault: {fault})"#)
         });
         Attack {
             sentence: format!("At {}, {clause}.", format_exact(START)),
-            faults: faults.collect::<Vec<_>>().join(", "),
+            faults: faults.join(", "),
             is_temporary: lasts.is_some(),
         }
     }
 }
 
+/// Returns the standard attacks of a failure class. `Targets::attack` explains the placeholders
+/// `[a|b]`, `EACH` and `ALL`.
 fn attacks(cluster: &Cluster, class: &Class, targets: &Targets) -> Vec<Attack> {
     let permanent = |predicate, fault| targets.attack(predicate, fault, None);
     let temporary = |predicate, fault, ms| targets.attack(predicate, fault, Some(Span::millis(ms)));
@@ -212,6 +255,7 @@ fn attacks(cluster: &Cluster, class: &Class, targets: &Targets) -> Vec<Attack> {
             "[is|are each] permanently partitioned from all other nodes",
             "Partition(kind: Complete, isolate: EACH)",
         )],
+        // The remaining class is overload, which targets no node.
         _ => vec![Attack::new(
             "the load rises 40-fold for 4 s. A request takes 10 ms to serve, and clients have a \
              retry budget",
@@ -228,8 +272,8 @@ fn zone_failure(cluster: &Cluster, class: &Class, targets: &Targets) -> Attack {
         let clause = format!("the zone of {} loses power permanently", targets.name);
         return Attack::new(&clause, &[fault(&format!("of: {target}"))], None);
     }
-    // Nodes are placed round-robin, so the last zone is the smallest. Adding it exceeds the bound
-    // by as little as possible.
+    // Take the zone of the first target, and the last zone. Nodes are placed round-robin, so the
+    // last zone is the smallest, and adding it exceeds the bound by as little as possible.
     let zones = [usize::from(cluster.first_target) - 1, cluster.zones - 1];
     let nodes = 0..usize::from(cluster.nodes(class));
     let lost = nodes.filter(|node| zones.contains(&(node % cluster.zones))).count();

@@ -1,4 +1,8 @@
-//! The cluster and workload with which each protocol takes part in the experiment.
+//! The cluster and workload with which each protocol is tested for the tolerance table.
+//!
+//! The table has a row for each protocol and a column for each failure class. `CLUSTERS` defines
+//! the rows, each as a variation of a template such as `MAJORITY`. `Cluster::scenario` combines a
+//! row with an *attack*, a set of faults, to give a runnable scenario.
 
 use super::attacks::Attack;
 use crate::faults::Class;
@@ -38,7 +42,7 @@ pub(super) enum Service {
     Detector,
 }
 
-/// One protocol's part in the experiment. Settings are written as in a scenario file.
+/// One protocol's setup in the experiment. Settings are written as in a scenario file.
 #[derive(Debug)]
 pub(super) struct Cluster {
     pub(super) entry: &'static Entry,
@@ -49,16 +53,32 @@ pub(super) struct Cluster {
     workload: &'static str,
     /// Further fields of the scenario.
     settings: &'static str,
-    /// The target of a single fault, and its name in a sentence.
-    pub(super) target: (&'static str, &'static str),
+    /// The target of a single fault.
+    pub(super) target: Target,
     /// The lowest-numbered node that an attack on several nodes may include.
     pub(super) first_target: u16,
     /// What a reader must know to interpret the protocol's row.
     remark: &'static str,
 }
 
-const N1: &str = r#"Node("n1")"#;
+/// One node to attack.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Target {
+    /// The node, as a scenario file selects it.
+    pub(super) selector: &'static str,
+    /// The node's name in a sentence.
+    pub(super) name: &'static str,
+}
 
+const fn leader(name: &'static str) -> Target {
+    Target { selector: "Leader", name }
+}
+
+const fn first_node(name: &'static str) -> Target {
+    Target { selector: r#"Node("n1")"#, name }
+}
+
+/// The template for protocols with a leader and majority quorums. It is also Raft's setup.
 const MAJORITY: Cluster = Cluster {
     entry: &raft::ENTRY,
     service: Service::Store,
@@ -67,26 +87,28 @@ const MAJORITY: Cluster = Cluster {
     zones: 3,
     workload: "Register(clients: 6, rate_per_second: 20)",
     settings: "",
-    target: ("Leader", "the leader"),
+    target: leader("the leader"),
     first_target: 1,
     remark: "",
 };
 
-const LEADERLESS: Cluster = Cluster { target: (N1, "one node"), ..MAJORITY };
+const LEADERLESS: Cluster = Cluster { target: first_node("one node"), ..MAJORITY };
 
-/// With three zones, some zone would always hold at least a third of the nodes.
+/// The template for Byzantine fault-tolerant protocols. It has four zones because with three, some
+/// zone would always hold at least a third of the nodes.
 const BYZANTINE: Cluster = Cluster { nodes: 4, zones: 4, ..MAJORITY };
 
-/// The higher rate and latency keep transactions open when the fault starts, and the many keys keep
-/// them from aborting on conflicts.
+/// The template for atomic commit. The higher rate and latency keep transactions open when the
+/// fault starts, and the many keys keep them from aborting on conflicts.
 const COMMIT: Cluster = Cluster {
     service: Service::Transactions,
     workload: "Register(clients: 6, rate_per_second: 60, keys: 1000)",
     settings: r#"network: (latency: Uniform("10ms..20ms")),"#,
-    target: (N1, "the coordinator"),
+    target: first_node("the coordinator"),
     ..MAJORITY
 };
 
+/// The template for failure detection, which gets 6 s to make progress.
 const DETECTOR: Cluster = Cluster { settings: r#"bounds: (progress_within: "6s"),"#, ..LEADERLESS };
 
 /// The rows of the table.
@@ -111,7 +133,7 @@ pub(super) static CLUSTERS: [Cluster; 14] = [
         protocol: "PrimaryBackup()",
         nodes: 4,
         zones: 4,
-        target: ("Leader", "the primary"),
+        target: leader("the primary"),
         first_target: 2,
         remark: "One node is the lock server, a single point of failure that no attack targets.",
         ..MAJORITY
@@ -124,29 +146,24 @@ pub(super) static CLUSTERS: [Cluster; 14] = [
                  read.",
         ..LEADERLESS
     },
-    Cluster {
-        entry: &pbft::ENTRY,
-        protocol: "Pbft()",
-        target: ("Leader", "the primary"),
-        ..BYZANTINE
-    },
+    Cluster { entry: &pbft::ENTRY, protocol: "Pbft()", target: leader("the primary"), ..BYZANTINE },
     Cluster {
         entry: &tendermint::ENTRY,
         protocol: "Tendermint()",
-        target: ("Leader", "the current proposer"),
+        target: leader("the current proposer"),
         ..BYZANTINE
     },
     Cluster {
         entry: &hotstuff::ENTRY,
         protocol: "HotStuff()",
-        target: ("Leader", "the current leader"),
+        target: leader("the current leader"),
         ..BYZANTINE
     },
     Cluster {
         entry: &byzantine_generals::ENTRY,
         service: Service::Orders,
         protocol: "Generals()",
-        target: (N1, "the commander"),
+        target: first_node("the commander"),
         first_target: 2,
         remark: "The commander is never replaced, and the rounds assume a bound on delays.",
         ..BYZANTINE
@@ -173,7 +190,9 @@ pub(super) static CLUSTERS: [Cluster; 14] = [
 impl Cluster {
     /// Returns the number of nodes under attacks of this class.
     pub(super) fn nodes(&self, class: &Class) -> u16 {
-        // With one node per zone, a zone failure would be the same as a crash.
+        // A Byzantine fault-tolerant cluster normally has one node per zone, so a zone failure
+        // would be the same as a crash. Use seven nodes instead, the fewest that tolerate two
+        // faults.
         let is_byzantine_tolerant = self.bound(self.nodes).liars > 0;
         if class.name == correlated::CORRELATED.name && is_byzantine_tolerant {
             7
@@ -203,6 +222,8 @@ impl Cluster {
         let mut scenario =
             read_scenario("tolerance", &text).expect("the experiment's scenarios are valid");
         scenario.bounds.on_time = SLO;
+        // A node can be overloaded only if requests take time to serve. Start every protocol at the
+        // same request rate, so that all face the same surge.
         if class.name == overload::OVERLOAD.name {
             scenario.service = Some(ServiceSpec { time: Span::millis(10), ..Default::default() });
             scenario.mechanisms.push(Mechanism::RetryBudget);
@@ -215,7 +236,8 @@ impl Cluster {
 
     /// Describes the cluster and workload of one of this protocol's scenarios.
     pub(super) fn describe(&self, scenario: &Scenario) -> String {
-        let (nodes, zones) = (scenario.nodes, self.zones);
+        let nodes = scenario.nodes;
+        let zones = self.zones;
         let load = match &scenario.workload {
             WorkloadSpec::Register(load) => format!("{} requests per second", load.rate_per_second),
             WorkloadSpec::Silent => "no clients".to_owned(),

@@ -1,4 +1,8 @@
-//! Runs the experiment and keeps the worst run of each cell.
+//! Computes the tolerance table. For each cell (one protocol against one failure class), it runs
+//! the planned attacks with several seeds and keeps the worst run.
+//!
+//! An *attack* is a set of faults. There are two tables, one for each `Strength`: with one faulty
+//! node, and with one more than the protocol is designed to tolerate.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -6,7 +10,7 @@ use std::ops::RangeInclusive;
 
 use super::attacks::{Attack, plan};
 use super::clusters::{CLUSTERS, Cluster};
-use super::verdict::Observations;
+use super::verdict::{Observations, Window};
 use super::{Cell, Run, Strength, Verdict, classes, sentences};
 use crate::experiments::harness::trials::parallel_map;
 use crate::faults::Class;
@@ -27,7 +31,7 @@ struct Trial<'a> {
 
 impl Trial<'_> {
     fn verdict(&self) -> Verdict {
-        self.observed.verdict().0
+        self.observed.judge().verdict
     }
 }
 
@@ -47,17 +51,22 @@ pub(crate) fn measure(threads: usize) -> Vec<Cell> {
 
 fn measure_cell(cluster: &Cluster, class: &Class, strength: Strength) -> Cell {
     let plan = plan(cluster, class, strength);
+    // An exempt cell has a fixed verdict, such as "n/a". Its attacks, if any, only supply an
+    // example run.
     let is_measured = plan.exemption.is_none();
     let mut trials = run_attacks(cluster, class, &plan.attacks, &SEEDS);
     if is_measured && trials.iter().all(|trial| trial.verdict() == Verdict::Tolerated) {
         trials.extend(run_attacks(cluster, class, &plan.attacks, &CONFIRMING_SEEDS));
     }
+
     let mut counts = BTreeMap::new();
     if is_measured {
         for trial in &trials {
             *counts.entry(trial.verdict()).or_default() += 1;
         }
     }
+
+    // Of equally bad runs, this takes the first.
     let worst = trials.iter().min_by_key(|trial| Reverse(severity(&trial.observed)));
     let measured = worst.map(Trial::verdict);
     Cell {
@@ -70,7 +79,7 @@ fn measure_cell(cluster: &Cluster, class: &Class, strength: Strength) -> Cell {
         worst: worst.map(|trial| Run {
             injected: trial.attack.sentence.clone(),
             seed: trial.seed,
-            at: Span(trial.observed.verdict().1.0),
+            at: Span(trial.observed.judge().at.0),
             measured: sentences::measured(&trial.observed),
         }),
     }
@@ -93,12 +102,19 @@ fn run_attacks<'a>(
     trials
 }
 
-/// Orders runs by verdict, and runs with the same verdict by how much there is to see in them.
+/// Returns a sort key by which the worst run is the greatest. Among runs with the same verdict, one
+/// with a transaction in doubt ranks higher, and then one with more failed or late requests.
 fn severity(run: &Observations) -> impl Ord + use<> {
     // A run that ended early has no meaningful request counts.
-    let windows = run.windows.iter().filter(|_| run.violation.is_none());
-    let missed = windows.map(|it| (it.requests - it.in_time) * 1_000 / it.requests.max(1)).max();
-    (run.verdict().0, run.was_in_doubt, missed)
+    let has_ended_early = run.violation.is_some();
+    let worst_miss_rate =
+        if has_ended_early { None } else { run.windows.iter().map(missed_per_mille).max() };
+    (run.judge().verdict, run.was_in_doubt, worst_miss_rate)
+}
+
+/// Returns how many of every thousand requests failed or were late.
+fn missed_per_mille(window: &Window) -> usize {
+    (window.requests - window.in_time) * 1_000 / window.requests.max(1)
 }
 
 #[cfg(test)]

@@ -5,6 +5,9 @@
 //! `assets/tolerance.json`. `faultlab tolerance --store` writes that file, and a test checks that it
 //! is current.
 //!
+//! An *attack* is a set of faults, and a protocol's *bound* is the number of faulty nodes that it
+//! is designed to tolerate. The table comes in two versions, one for each `Strength`.
+//!
 //! Non-goals: proof. "Tolerated" means only that these attacks failed.
 
 mod attacks;
@@ -19,6 +22,7 @@ mod verdict;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use self::clusters::{CLUSTERS, Cluster};
@@ -123,45 +127,67 @@ pub(crate) struct Run {
     pub(crate) measured: String,
 }
 
+/// One labelled line of a cell's description.
+pub(crate) struct Detail {
+    pub label: &'static str,
+    pub text: String,
+}
+
 impl Cell {
     /// Returns the scenario of the worst run.
     pub(crate) fn scenario(&self) -> Option<Scenario> {
-        let (cluster, worst) = (self.cluster()?, self.worst.as_ref()?);
+        let cluster = self.cluster()?;
+        let worst = self.worst.as_ref()?;
         let class = classes().find(|class| class.name == self.class)?;
         let plan = attacks::plan(cluster, class, self.strength);
         let attack = plan.attacks.iter().find(|attack| attack.sentence == worst.injected)?;
         Some(cluster.scenario(class, attack))
     }
 
-    /// Describes what was injected and what was measured, as (label, text) pairs.
-    pub(crate) fn result(&self) -> Vec<(&'static str, String)> {
-        let label = if self.runs.is_empty() { "Why" } else { "Bound" };
-        let note = self.note.iter().map(|note| (label, note.clone()));
-        let run = self.worst.iter().flat_map(|worst| {
-            [("Injected", worst.injected.clone()), ("Measured", worst.measured.clone())]
-        });
-        note.chain(run).collect()
+    /// Describes what was injected and what was measured.
+    pub(crate) fn result(&self) -> Vec<Detail> {
+        let mut lines = Vec::new();
+        if let Some(note) = &self.note {
+            let label = if self.is_measured() { "Bound" } else { "Why" };
+            lines.push(Detail { label, text: note.clone() });
+        }
+        if let Some(worst) = &self.worst {
+            lines.push(Detail { label: "Injected", text: worst.injected.clone() });
+            lines.push(Detail { label: "Measured", text: worst.measured.clone() });
+        }
+        lines
     }
 
-    /// Describes the runs and the cluster that gave the verdict, as (label, text) pairs.
-    pub(crate) fn method(&self) -> Vec<(&'static str, String)> {
-        match (&self.worst, self.cluster(), self.scenario()) {
-            (Some(worst), Some(cluster), Some(scenario)) if !self.runs.is_empty() => vec![
-                ("Runs", self.describe_runs(worst.seed)),
-                ("Cluster", cluster.describe(&scenario)),
-            ],
-            _ => Vec::new(),
+    /// Describes the runs and the cluster that gave the verdict.
+    pub(crate) fn method(&self) -> Vec<Detail> {
+        if self.is_measured()
+            && let Some(worst) = &self.worst
+            && let Some(cluster) = self.cluster()
+            && let Some(scenario) = self.scenario()
+        {
+            vec![
+                Detail { label: "Runs", text: self.describe_runs(worst.seed) },
+                Detail { label: "Cluster", text: cluster.describe(&scenario) },
+            ]
+        } else {
+            Vec::new()
         }
+    }
+
+    /// Returns whether the verdict comes from runs.
+    fn is_measured(&self) -> bool {
+        !self.runs.is_empty()
     }
 
     fn describe_runs(&self, seed: u64) -> String {
         let total: usize = self.runs.values().sum();
+        // `runs` has one entry per verdict, so a single entry means that all runs agree.
         if self.runs.len() == 1 {
             return format!("All {total} runs had this result. The run above has seed {seed}.");
         }
+        let worst_first = self.runs.iter().rev();
         let counts =
-            self.runs.iter().rev().map(|(verdict, n)| format!("{} in {n}", verdict.word()));
-        let counts = counts.collect::<Vec<_>>().join(", ");
+            worst_first.map(|(verdict, runs)| format!("{} in {runs}", verdict.word())).join(", ");
         format!("Seed {seed} gave the worst of {total} runs: {counts}.")
     }
 
@@ -175,7 +201,8 @@ pub(crate) fn protocols() -> impl Iterator<Item = &'static Entry> {
     CLUSTERS.iter().map(|cluster| cluster.entry)
 }
 
-/// Lists the table's columns: the nine failure classes, in the order of their keys.
+/// Lists the table's columns: the nine failure classes, in the order of their keyboard shortcuts,
+/// `1` to `9`.
 pub(crate) fn classes() -> impl Iterator<Item = &'static Class> {
     ('1'..='9').filter_map(|digit| FAULTS.into_iter().find(|class| class.digit == digit))
 }

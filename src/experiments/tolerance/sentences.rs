@@ -1,30 +1,48 @@
-//! States the measurements of one run in English.
+//! Describes one run of the tolerance table in English. For example:
+//!
+//! ```text
+//! Safety held. From 5 s to 11 s, 117 of 119 requests succeeded within 1 s.
+//! From 11 s to 18 s, all 130 did.
+//! ```
+//!
+//! A *window* is a period in which requests are counted. A temporary fault has a second window,
+//! after it has healed.
 
 use super::attacks::START;
-use super::clusters::SLO;
-use super::clusters::Service;
+use super::clusters::{SLO, Service};
 use super::verdict::{Observations, Window};
 use crate::oracles::display_names::for_property;
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::{Instant, Span};
 
+/// Describes a run, starting with the worst thing that happened in it.
 pub(super) fn measured(run: &Observations) -> String {
     if let Some(finding) = &run.violation {
         let property = for_property(finding.property).guarantee;
-        return format!("The safety property \"{property}\" was violated {}.", after(finding.at));
+        return format!(
+            "The safety property \"{property}\" was violated {}.",
+            after_injection(finding.at)
+        );
     }
     if let Some(finding) = &run.unpromised {
         let harm = for_property(finding.property).violation;
         return format!(
             "There was a {harm} {}. The protocol does not promise to prevent that.",
-            after(finding.at)
+            after_injection(finding.at)
         );
     }
     if matches!(run.service, Service::Membership | Service::Detector) {
         return detections(run);
     }
+    format!("Safety held{}. {}", progress_clause(run), requests(&run.windows))
+}
+
+/// Returns the clause about progress that follows "Safety held". It is empty if all went well.
+fn progress_clause(run: &Observations) -> &'static str {
     let has_writes = run.windows.last().is_some_and(|last| last.writes_succeeded > 0);
-    let progress = match run.service {
+    // The first arm that matches gives the worst outcome. A participant is in doubt if it has voted
+    // to commit but does not know the outcome.
+    match run.service {
         Service::Transactions if run.blocked.is_some() => {
             ", but a running participant was still in doubt at the end, holding its locks"
         }
@@ -38,44 +56,54 @@ pub(super) fn measured(run: &Observations) -> String {
         _ if !has_writes => ", but there was no progress",
         _ if run.divergent.is_some() => ", but the replicas were still divergent at the end",
         _ => "",
-    };
-    format!("Safety held{progress}. {}", requests(&run.windows))
-}
-
-fn requests(windows: &[Window]) -> String {
-    let sentences = windows.iter().enumerate().map(|(index, window)| {
-        let share = match (window.in_time, window.requests) {
-            (0, all) => format!("none of {all}"),
-            (some, all) if some == all => format!("all {all}"),
-            (some, all) => format!("{some} of {all}"),
-        };
-        let [from, to, limit] = [window.period.start, window.period.end, SLO].map(format_exact);
-        let only_reads = window.in_time > 0 && window.writes_succeeded == 0;
-        let kind = if only_reads { ", all of them reads" } else { "" };
-        if index == 0 {
-            format!("From {from} to {to}, {share} requests succeeded within {limit}{kind}.")
-        } else {
-            format!("From {from} to {to}, {share} did{kind}.")
-        }
-    });
-    sentences.collect::<Vec<_>>().join(" ")
-}
-
-fn detections(run: &Observations) -> String {
-    let accuracy = match (run.service, run.false_suspicion) {
-        (Service::Membership, _) => "No live member was declared dead.".to_owned(),
-        (_, Some(at)) => format!("A live node was falsely suspected {}.", after(at)),
-        (_, None) => "No correct node suspected a live one.".to_owned(),
-    };
-    match (run.undetected_crash, run.first_detection) {
-        (Some(_), _) => format!("A crash was not detected in time. {accuracy}"),
-        (None, Some(at)) if run.false_suspicion.is_none() => {
-            format!("A crashed node was first detected {}. {accuracy}", after(at))
-        }
-        _ => accuracy,
     }
 }
 
-fn after(at: Instant) -> String {
+/// Returns one sentence for each window, about how many requests succeeded in time.
+fn requests(windows: &[Window]) -> String {
+    let mut sentences = Vec::new();
+    for window in windows {
+        let from = format_exact(window.period.start);
+        let to = format_exact(window.period.end);
+        let share = match window.in_time {
+            0 => format!("none of {}", window.requests),
+            in_time if in_time == window.requests => format!("all {in_time}"),
+            in_time => format!("{in_time} of {}", window.requests),
+        };
+        // Spell out the predicate only in the first sentence.
+        let predicate = if sentences.is_empty() {
+            format!("requests succeeded within {}", format_exact(SLO))
+        } else {
+            "did".to_owned()
+        };
+        let has_only_reads = window.in_time > 0 && window.writes_succeeded == 0;
+        let remark = if has_only_reads { ", all of them reads" } else { "" };
+        sentences.push(format!("From {from} to {to}, {share} {predicate}{remark}."));
+    }
+    sentences.join(" ")
+}
+
+/// Describes whether a failure detector or membership protocol detected crashes (completeness), and
+/// whether it wrongly reported live nodes (accuracy).
+fn detections(run: &Observations) -> String {
+    let accuracy = match (run.service, run.false_suspicion) {
+        // If a live member had been declared dead, `measured` would have reported that as
+        // unpromised harm, and not called this function.
+        (Service::Membership, _) => "No live member was declared dead.".to_owned(),
+        (_, Some(at)) => format!("A live node was falsely suspected {}.", after_injection(at)),
+        (_, None) => "No correct node suspected a live one.".to_owned(),
+    };
+    if run.undetected_crash.is_some() {
+        return format!("A crash was not detected in time. {accuracy}");
+    }
+    if let Some(at) = run.first_detection
+        && run.false_suspicion.is_none()
+    {
+        return format!("A crashed node was first detected {}. {accuracy}", after_injection(at));
+    }
+    accuracy
+}
+
+fn after_injection(at: Instant) -> String {
     format!("{} after the injection", format_rounded(Span(at.0.saturating_sub(START.0))))
 }

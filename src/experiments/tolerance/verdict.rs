@@ -1,4 +1,16 @@
-//! Reduces the assessment of one run to the table's measurements, and those to one word.
+//! Runs one attack of the tolerance table, collects its measurements, and reduces them to a verdict
+//! such as "degraded".
+//!
+//! An *attack* is a set of faults, and a *finding* is a property checker's report that something
+//! went wrong. Requests are counted in *windows*, which leave out the time that a failover may
+//! take:
+//!
+//! ```text
+//! 0     3 s      5 s              11 s               18 s
+//! |-----|--------|----------------|------------------|
+//!       attack   |<---------- one window ----------->|   permanent fault
+//!                |<--- first ---->|<---- second ---->|   temporary fault
+//! ```
 
 use std::ops::Range;
 
@@ -31,6 +43,7 @@ const GOOD_PERCENT_MIN: usize = 99;
 pub(super) struct Window {
     pub(super) period: Range<Span>,
     pub(super) requests: usize,
+    /// The number of requests that succeeded within the SLO.
     pub(super) in_time: usize,
     pub(super) writes_succeeded: usize,
     /// When the first request that failed or was late ended.
@@ -52,81 +65,143 @@ pub(super) struct Observations {
     pub(super) blocked: Option<Instant>,
     /// When the replicas were reported as divergent, if they still are at the end.
     pub(super) divergent: Option<Instant>,
+    /// When a crash was reported as undetected, if it still is at the end.
     pub(super) undetected_crash: Option<Instant>,
+    /// When a failure detector first suspected a live node.
     pub(super) false_suspicion: Option<Instant>,
     /// When a detector first reported a node as failed, after some node had crashed.
     pub(super) first_detection: Option<Instant>,
 }
 
+/// A run's verdict, and the time at which it first shows.
+pub(super) struct Judgement {
+    pub(super) verdict: Verdict,
+    pub(super) at: Instant,
+}
+
 impl Observations {
-    /// Runs the scenario.
+    /// Runs the scenario. `is_temporary` tells whether its faults heal.
     pub(super) fn of(scenario: &Scenario, seed: u64, service: Service, is_temporary: bool) -> Self {
-        let mut session = Session::new(scenario.clone(), seed);
-        let is_claimed = |finding: &&Finding| is_claimed_safety(service, finding);
-        while session.clock().0 < END.0
-            && !session.panel().active_findings().any(|it| is_claimed(&it))
-        {
-            session.advance_to(session.clock() + SLICE, u64::MAX);
-        }
+        let session = run_until_violation(scenario, seed, service);
         let run = Assessment::of(&session);
-        let ever = |kind| run.all_findings().find(|it| properties::is(it, &[kind])).map(|it| it.at);
-        let at_end = |kinds: &[&Kind]| {
-            let standing = run.current.failures.iter().filter(|failure| !failure.is_over);
-            let mut findings = standing.filter_map(|failure| failure.finding());
-            findings.find(|finding| properties::is(finding, kinds)).map(|finding| finding.at)
-        };
-        let output =
-            if service == Service::Membership { Sign::DeclaresDead } else { Sign::Suspects };
-        let crashes = run.faults.iter().filter(|fault| fault.effect == FaultEffect::NodesDown);
-        let detections = crashes.flat_map(|it| &it.notices).filter(|it| it.sign == Some(output));
-        let requests: Vec<_> = session.requests().newest(session.next_record()).collect();
-        let periods = match service {
-            Service::Membership | Service::Detector => Vec::new(),
-            _ if is_temporary => vec![COUNTED.start..RECOVERED, RECOVERED..COUNTED.end],
-            _ => vec![COUNTED],
+
+        let violation = run.all_findings().find(|finding| is_claimed_safety(service, finding));
+        let unpromised = run.all_findings().find(|finding| is_unpromised(finding));
+        let completeness = [&membership_completeness::KIND, &strong_completeness::KIND];
+        let false_suspicion = match service {
+            Service::Detector => first_reported(&run, &false_suspicion::KIND),
+            // Elsewhere a suspicion is a step of the protocol, and not its output.
+            _ => None,
         };
         Observations {
             service,
-            violation: run.all_findings().find(is_claimed).cloned(),
-            unpromised: run.all_findings().find(|it| is_unpromised(it)).cloned(),
-            windows: periods.into_iter().map(|it| Window::of(it, &requests)).collect(),
-            was_in_doubt: ever(&IN_DOUBT).is_some(),
-            blocked: at_end(&[&NON_BLOCKING]),
-            divergent: at_end(&[&eventual_delivery::KIND]),
-            undetected_crash: at_end(&[&membership_completeness::KIND, &strong_completeness::KIND]),
-            // Elsewhere a suspicion is a step of the protocol, and not its output.
-            false_suspicion: ever(&false_suspicion::KIND).filter(|_| service == Service::Detector),
-            first_detection: detections.map(|notice| notice.at).min(),
+            violation: violation.cloned(),
+            unpromised: unpromised.cloned(),
+            windows: windows(&session, service, is_temporary),
+            was_in_doubt: first_reported(&run, &IN_DOUBT).is_some(),
+            blocked: unresolved_since(&run, &[&NON_BLOCKING]),
+            divergent: unresolved_since(&run, &[&eventual_delivery::KIND]),
+            undetected_crash: unresolved_since(&run, &completeness),
+            false_suspicion,
+            first_detection: first_detection(&run, service),
         }
     }
 
-    /// Returns the run's verdict, and the time at which it first shows.
-    pub(super) fn verdict(&self) -> (Verdict, Instant) {
-        let last = self.windows.last().filter(|last| last.writes_succeeded == 0);
-        let no_writes = last.and_then(|last| last.first_miss);
-        // A new transaction needs every node, so atomic commit blocks only if an open one is stuck.
-        let stopped = no_writes.filter(|_| self.service != Service::Transactions);
-        let mut short = self.windows.iter().filter(|window| !window.meets_objective());
-        let missed = short.find_map(|window| window.first_miss);
-        let missed = missed.or(self.unpromised.as_ref().map(|finding| finding.at));
-        [
-            (Verdict::Unsafe, self.violation.as_ref().map(|finding| finding.at)),
-            (Verdict::Blocks, stopped.or(self.blocked).or(self.undetected_crash)),
-            (Verdict::ReadOnly, no_writes),
-            (Verdict::Degraded, missed.or(self.divergent).or(self.false_suspicion)),
-        ]
-        .into_iter()
-        .find_map(|(verdict, at)| Some((verdict, at?)))
-        .unwrap_or((Verdict::Tolerated, Instant(START.0)))
+    /// Returns the worst verdict that applies to the run.
+    pub(super) fn judge(&self) -> Judgement {
+        if let Some(violation) = &self.violation {
+            return Judgement { verdict: Verdict::Unsafe, at: violation.at };
+        }
+        if let Some(at) = self.blocked_since() {
+            return Judgement { verdict: Verdict::Blocks, at };
+        }
+        if let Some(at) = self.no_writes_since() {
+            return Judgement { verdict: Verdict::ReadOnly, at };
+        }
+        if let Some(at) = self.degraded_since() {
+            return Judgement { verdict: Verdict::Degraded, at };
+        }
+        Judgement { verdict: Verdict::Tolerated, at: Instant(START.0) }
+    }
+
+    /// Returns when the protocol stopped making progress, if it did: no write succeeds, an open
+    /// transaction is stuck, or a crash goes undetected.
+    fn blocked_since(&self) -> Option<Instant> {
+        // Atomic commit needs every node for a new transaction, so a lack of new writes does not
+        // count as blocking. `judge` rates that as read-only instead.
+        let no_writes =
+            if self.service == Service::Transactions { None } else { self.no_writes_since() };
+        no_writes.or(self.blocked).or(self.undetected_crash)
+    }
+
+    /// If no write succeeded in the last window, returns when its first bad request ended.
+    fn no_writes_since(&self) -> Option<Instant> {
+        let last = self.windows.last()?;
+        if last.writes_succeeded == 0 { last.first_miss } else { None }
+    }
+
+    fn degraded_since(&self) -> Option<Instant> {
+        let mut bad_windows = self.windows.iter().filter(|window| !window.meets_objective());
+        let first_miss = bad_windows.find_map(|window| window.first_miss);
+        let unpromised = self.unpromised.as_ref().map(|finding| finding.at);
+        first_miss.or(unpromised).or(self.divergent).or(self.false_suspicion)
     }
 }
 
+/// Runs to `END`, or until a safety property that the protocol claims is violated.
+fn run_until_violation(scenario: &Scenario, seed: u64, service: Service) -> Session {
+    let mut session = Session::new(scenario.clone(), seed);
+    while session.clock().0 < END.0 {
+        if session.panel().active_findings().any(|finding| is_claimed_safety(service, finding)) {
+            break;
+        }
+        session.advance_to(session.clock() + SLICE, u64::MAX);
+    }
+    session
+}
+
+/// Returns the time of the first finding of this kind.
+fn first_reported(run: &Assessment, kind: &Kind) -> Option<Instant> {
+    run.all_findings().find(|finding| properties::is(finding, &[kind])).map(|finding| finding.at)
+}
+
+/// Returns when a failure of one of these kinds was reported, if it still lasts at the end.
+fn unresolved_since(run: &Assessment, kinds: &[&Kind]) -> Option<Instant> {
+    let unresolved = run.current.failures.iter().filter(|failure| !failure.is_over);
+    let mut findings = unresolved.filter_map(|failure| failure.finding());
+    findings.find(|finding| properties::is(finding, kinds)).map(|finding| finding.at)
+}
+
+/// Returns when a crash was first reported: by a declaration of death in a membership protocol, and
+/// otherwise by a suspicion.
+fn first_detection(run: &Assessment, service: Service) -> Option<Instant> {
+    let report = if service == Service::Membership { Sign::DeclaresDead } else { Sign::Suspects };
+    let crashes = run.faults.iter().filter(|fault| fault.effect == FaultEffect::NodesDown);
+    let notices = crashes.flat_map(|crash| &crash.notices);
+    notices.filter(|notice| notice.sign == Some(report)).map(|notice| notice.at).min()
+}
+
+/// Counts the requests in each period that is judged. A temporary fault has a second period, after
+/// it has healed.
+fn windows(session: &Session, service: Service, is_temporary: bool) -> Vec<Window> {
+    let periods = match service {
+        Service::Membership | Service::Detector => Vec::new(),
+        _ if is_temporary => vec![COUNTED.start..RECOVERED, RECOVERED..COUNTED.end],
+        _ => vec![COUNTED],
+    };
+    let requests: Vec<_> = session.requests().newest(session.next_record()).collect();
+    periods.into_iter().map(|period| Window::of(period, &requests)).collect()
+}
+
+/// Returns whether the finding violates a safety property that the protocol claims.
 fn is_claimed_safety(service: Service, finding: &Finding) -> bool {
     // Lamport, Shostak and Pease claim only IC1 and IC2: a Byzantine commander may invent an order.
     let is_unclaimed = service == Service::Orders && finding.property == validity::KIND.property;
     finding.is_safety() && !is_unclaimed && !is_unpromised(finding)
 }
 
+/// Returns whether the finding is harm that the protocol does not promise to prevent.
+///
 /// SWIM only makes false positives rare, and the generals promise nothing about the orders of a
 /// commander that fails to send them.
 fn is_unpromised(finding: &Finding) -> bool {
@@ -140,11 +215,12 @@ impl Window {
 
     fn of(period: Range<Span>, requests: &[&FinishedRequest]) -> Window {
         let sent = || requests.iter().filter(|request| period.contains(&Span(request.began().0)));
-        let missed = || sent().filter(|it| !it.status.is_good());
+        let missed = || sent().filter(|request| !request.status.is_good());
+        let writes = sent().filter(|request| request.is_write);
         Window {
             requests: sent().count(),
             in_time: sent().count() - missed().count(),
-            writes_succeeded: sent().filter(|it| it.is_write && !it.status.is_failed()).count(),
+            writes_succeeded: writes.filter(|write| !write.status.is_failed()).count(),
             first_miss: missed().map(|request| request.at).min(),
             period,
         }

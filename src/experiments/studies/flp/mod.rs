@@ -61,7 +61,8 @@ struct Run {
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let (nodes, steps) = (settings.whole("nodes") as u16, settings.whole("steps"));
+    let nodes = settings.whole("nodes") as u16;
+    let steps = settings.whole("steps");
     let rows = match settings.name("protocol") {
         "paxos" => {
             measure_schedulers(&Paxos::new(nodes, PaxosSpec::default()), nodes, steps, trials)
@@ -79,12 +80,12 @@ fn measure_schedulers<P: SteppedProtocol>(
     steps: u64,
     trials: &Trials,
 ) -> Vec<Row> {
-    let hostile = run_until_decided(protocol, nodes, steps, &mut Adversary);
+    let adversarial = run_until_decided(protocol, nodes, steps, &mut Adversary);
     let random = trials.run(|seed| {
         run_until_decided(protocol, nodes, steps, &mut RandomScheduler::new(seed, nodes))
     });
     vec![
-        row(P::NAME, "adversary", nodes, steps, &[hostile]),
+        row(P::NAME, "adversary", nodes, steps, &[adversarial]),
         row(P::NAME, "dice", nodes, steps, &random),
     ]
 }
@@ -94,11 +95,11 @@ fn run_until_decided<P: SteppedProtocol>(
     protocol: &P,
     nodes: u16,
     steps: u64,
-    schedule: &mut impl Scheduler<P>,
+    scheduler: &mut impl Scheduler<P>,
 ) -> Run {
     let mut cluster = SteppedCluster::new(protocol.clone(), nodes);
     while cluster.steps() < steps && cluster.decided_at_step().is_none() {
-        let Some(next) = schedule.next(&cluster) else { break };
+        let Some(next) = scheduler.next(&cluster) else { break };
         cluster.execute(next);
     }
     Run {
@@ -108,21 +109,22 @@ fn run_until_decided<P: SteppedProtocol>(
     }
 }
 
-fn row(protocol: &str, schedule: &str, nodes: u16, steps: u64, runs: &[Run]) -> Row {
-    let mut decided: Vec<u64> = runs.iter().filter_map(|run| run.decided_at_step).collect();
-    decided.sort_unstable();
-    let at = |place: usize| decided.get(place).map_or(Cell::Unknown, |step| Cell::Whole(*step));
-    let worst = runs.iter().map(|run| run.longest_wait).max().unwrap_or(0);
+fn row(protocol: &str, scheduler: &str, nodes: u16, steps: u64, runs: &[Run]) -> Row {
+    let mut decision_steps: Vec<u64> = runs.iter().filter_map(|run| run.decided_at_step).collect();
+    decision_steps.sort_unstable();
+    let median_step = decision_steps.get(decision_steps.len() / 2).copied();
+    let last_step = decision_steps.last().copied();
+    let longest_wait = runs.iter().map(|run| run.longest_wait).max().unwrap_or(0);
     Row(vec![
         ("protocol", Cell::Text(protocol.to_owned())),
-        ("schedule", Cell::Text(schedule.to_owned())),
+        ("schedule", Cell::Text(scheduler.to_owned())),
         ("nodes", Cell::Whole(u64::from(nodes))),
         ("steps", Cell::Whole(steps)),
         ("runs", Cell::Whole(runs.len() as u64)),
-        ("decided", Cell::Whole(decided.len() as u64)),
-        ("median_step", at(decided.len() / 2)),
-        ("last_step", at(decided.len().saturating_sub(1))),
-        ("longest_wait", Cell::Whole(worst)),
+        ("decided", Cell::Whole(decision_steps.len() as u64)),
+        ("median_step", median_step.map_or(Cell::Unknown, Cell::Whole)),
+        ("last_step", last_step.map_or(Cell::Unknown, Cell::Whole)),
+        ("longest_wait", Cell::Whole(longest_wait)),
         ("disagreements", Cell::Whole(runs.iter().map(|run| run.disagreements).sum())),
     ])
 }

@@ -17,17 +17,20 @@ pub(super) struct Adversary;
 
 impl<P: SteppedProtocol> Scheduler<P> for Adversary {
     fn next(&mut self, cluster: &SteppedCluster<P>) -> Option<Move<P::Timer>> {
-        if let Some((node, timer)) = P::urgent(cluster) {
+        if let Some((node, timer)) = P::urgent_timer(cluster) {
             return Some(Move::Fire(node, timer));
         }
         let harmless =
-            cluster.in_flight.iter().position(|flight| !P::is_dangerous(cluster, flight));
+            cluster.in_flight.iter().position(|message| !P::is_dangerous(cluster, message));
         if let Some(index) = harmless {
             return Some(Move::Deliver(index));
         }
-        let sender = cluster.in_flight.first().map(|flight| flight.from);
-        let other = cluster.armed_timers.iter().find(|(node, _)| Some(*node) != sender);
-        let (node, timer) = other.or(cluster.armed_timers.first())?;
+
+        // Every message in flight is dangerous. Time out a node other than the sender of the
+        // oldest, so that a rival starts a new round. If there is no such timer, fire any.
+        let sender = cluster.in_flight.first().map(|message| message.from);
+        let on_other_node = cluster.armed_timers.iter().find(|(node, _)| Some(*node) != sender);
+        let (node, timer) = on_other_node.or(cluster.armed_timers.first())?;
         Some(Move::Fire(*node, timer.clone()))
     }
 }
@@ -51,22 +54,29 @@ impl RandomScheduler {
         RandomScheduler { rng: KeyedRng::new(seed), draws: 0, timer_one_in }
     }
 
-    /// Returns a random number in `0..sides`. `sides` must be at least 1.
-    fn below(&mut self, sides: usize) -> usize {
+    /// Returns a random number in `0..bound`. `bound` must be at least 1.
+    fn random_below(&mut self, bound: usize) -> usize {
         self.draws += 1;
-        let range = 0..=sides as u64 - 1;
+        let range = 0..=bound as u64 - 1;
         self.rng.number(Identity(self.draws), Purpose::Own, &range) as usize
     }
 }
 
 impl<P: SteppedProtocol> Scheduler<P> for RandomScheduler {
     fn next(&mut self, cluster: &SteppedCluster<P>) -> Option<Move<P::Timer>> {
-        let (messages, timers) = (cluster.in_flight.len(), cluster.armed_timers.len());
-        let timer = timers > 0 && (messages == 0 || self.below(self.timer_one_in) == 0);
-        if timer {
-            let (node, timer) = cluster.armed_timers[self.below(timers)].clone();
-            return Some(Move::Fire(node, timer));
+        let messages = cluster.in_flight.len();
+        let timers = cluster.armed_timers.len();
+        let fires_timer = match (messages, timers) {
+            (0, 0) => return None,
+            (0, _) => true,
+            (_, 0) => false,
+            _ => self.random_below(self.timer_one_in) == 0,
+        };
+        if fires_timer {
+            let (node, timer) = cluster.armed_timers[self.random_below(timers)].clone();
+            Some(Move::Fire(node, timer))
+        } else {
+            Some(Move::Deliver(self.random_below(messages)))
         }
-        (messages > 0).then(|| Move::Deliver(self.below(messages)))
     }
 }

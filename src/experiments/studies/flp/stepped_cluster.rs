@@ -2,12 +2,17 @@
 //!
 //! There are no faults: disk writes complete immediately, no message is lost, and there is no
 //! clock.
+//!
+//! The cluster runs the real protocol code without the simulator. A node handles an event and
+//! returns *effects*, such as sending a message or arming a timer, and the cluster keeps those
+//! pending until the scheduler picks one. The end of the file tells the adversary how to stall
+//! Paxos and Raft.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use crate::protocols::paxos::single::Paxos;
-use crate::protocols::raft::{Raft, Timer};
+use crate::protocols::paxos::single::{self as paxos, Paxos};
+use crate::protocols::raft::{self, Raft, Timer};
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{
     Address, CallId, Effect, Event, Instant, Op, Outbox, Protocol, ProtocolEvent, Slot, WriteId,
@@ -23,11 +28,11 @@ pub(super) trait SteppedProtocol: Protocol<State: Debug> {
     fn initial_request_nodes(nodes: u16) -> Vec<u16>;
 
     /// Returns whether the adversary must delay this message in order to prevent a decision.
-    fn is_dangerous(cluster: &SteppedCluster<Self>, flight: &InFlight<Self::Msg>) -> bool;
+    fn is_dangerous(cluster: &SteppedCluster<Self>, message: &InFlight<Self::Msg>) -> bool;
 
     /// Returns a node and a timer that the adversary must fire before the next delivery in order to
     /// prevent a decision, if there is one.
-    fn urgent(cluster: &SteppedCluster<Self>) -> Option<(u16, Self::Timer)>;
+    fn urgent_timer(cluster: &SteppedCluster<Self>) -> Option<(u16, Self::Timer)>;
 }
 
 /// A message in flight.
@@ -53,14 +58,16 @@ pub(super) enum Move<T> {
 pub(super) struct SteppedCluster<P: Protocol> {
     protocol: P,
     states: Vec<P::State>,
-    written: Vec<WriteId>,
+    /// The latest disk write of each node.
+    last_writes: Vec<WriteId>,
     /// Messages in flight, oldest first.
     pub in_flight: Vec<InFlight<P::Msg>>,
     /// Armed timers, in the order in which they were armed.
     pub armed_timers: Vec<(u16, P::Timer)>,
     steps: u64,
     longest_wait: u64,
-    first_decided: Option<u64>,
+    decided_at_step: Option<u64>,
+    /// The first decision for each slot of the log.
     chosen: BTreeMap<u64, Slot>,
     disagreements: u64,
 }
@@ -71,12 +78,12 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
         let mut cluster = SteppedCluster {
             protocol,
             states: Vec::new(),
-            written: vec![WriteId(0); usize::from(nodes)],
+            last_writes: vec![WriteId(0); usize::from(nodes)],
             in_flight: Vec::new(),
             armed_timers: Vec::new(),
             steps: 0,
             longest_wait: 0,
-            first_decided: None,
+            decided_at_step: None,
             chosen: BTreeMap::new(),
             disagreements: 0,
         };
@@ -87,14 +94,14 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
         }
         for node in P::initial_request_nodes(nodes) {
             let call = CallId { client: Address::Client(node), serial: 1, attempt: 1 };
-            cluster
-                .step(node, Event::Request { call, op: Op::Write { key: 1, value: node.into() } });
+            let op = Op::Write { key: 1, value: node.into() };
+            cluster.handle_event(node, Event::Request { call, op });
         }
         cluster
     }
 
     pub fn state(&self, node: u16) -> &P::State {
-        &self.states[usize::from(node) - 1]
+        &self.states[index_of(node)]
     }
 
     /// Iterates over the node numbers, from 1, with each node's state.
@@ -109,12 +116,12 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
 
     /// Returns the scheduler step at which a node first decided, if any has.
     pub fn decided_at_step(&self) -> Option<u64> {
-        self.first_decided
+        self.decided_at_step
     }
 
     /// Returns the longest delay of any message in steps, including messages still in flight.
     pub fn longest_wait(&self) -> u64 {
-        let waits = self.in_flight.iter().map(|flight| self.steps - flight.sent_at_step);
+        let waits = self.in_flight.iter().map(|message| self.steps - message.sent_at_step);
         waits.max().unwrap_or(0).max(self.longest_wait)
     }
 
@@ -130,58 +137,74 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
             Move::Deliver(index) => {
                 let InFlight { from, to, msg, sent_at_step } = self.in_flight.remove(index);
                 self.longest_wait = self.longest_wait.max(self.steps - sent_at_step);
-                self.step(to, Event::Deliver { from: Address::Node(from), msg });
+                self.handle_event(to, Event::Deliver { from: Address::Node(from), msg });
             }
             Move::Fire(node, timer) => {
-                self.armed_timers.retain(|armed| *armed != (node, timer.clone()));
-                self.step(node, Event::Timeout(timer));
+                self.disarm(node, &timer);
+                self.handle_event(node, Event::Timeout(timer));
             }
         }
     }
 
+    /// Creates the buffer in which a node collects its effects. The time is always zero and the
+    /// random seed is fixed, because the scheduler alone decides what happens next.
     fn outbox(&self, node: u16) -> Outbox<P> {
-        let written = self.written[usize::from(node) - 1];
-        let (rng, identity) = (KeyedRng::new(0), Identity(self.steps));
-        Outbox::new(Address::Node(node), Instant::ZERO, rng, identity, written)
+        let last_write = self.last_writes[index_of(node)];
+        let rng = KeyedRng::new(0);
+        let identity = Identity(self.steps);
+        Outbox::new(Address::Node(node), Instant::ZERO, rng, identity, last_write)
     }
 
-    fn step(&mut self, node: u16, event: Event<P>) {
+    /// Passes an event to a node and applies the effects. Does not count as a scheduler step.
+    fn handle_event(&mut self, node: u16, event: Event<P>) {
         let mut out = self.outbox(node);
-        self.protocol.step(&mut self.states[usize::from(node) - 1], event, &mut out);
+        self.protocol.step(&mut self.states[index_of(node)], event, &mut out);
         self.apply_effects(node, out.drain().collect());
     }
 
     fn apply_effects(&mut self, node: u16, effects: Vec<Effect<P>>) {
-        let before = self.written[usize::from(node) - 1];
+        let previous_write = self.last_writes[index_of(node)];
         for effect in effects {
             match effect {
                 Effect::Send { to, msg } => {
+                    // Drop messages to anything other than a node.
                     let Some(to) = to.node() else { continue };
                     self.in_flight.push(InFlight { from: node, to, msg, sent_at_step: self.steps });
                 }
-                Effect::Save(_) => self.written[usize::from(node) - 1].0 += 1,
+                Effect::Save(_) => self.last_writes[index_of(node)].0 += 1,
                 Effect::Arm(timer, _) => {
-                    self.armed_timers.retain(|armed| *armed != (node, timer.clone()));
+                    self.disarm(node, &timer);
                     self.armed_timers.push((node, timer));
                 }
-                Effect::Disarm(timer) => {
-                    self.armed_timers.retain(|armed| *armed != (node, timer.clone()));
-                }
+                Effect::Disarm(timer) => self.disarm(node, &timer),
                 Effect::Note(ProtocolEvent::Decided { slot, entry }) => self.decide(slot, entry),
                 Effect::Note(_) | Effect::Answer { .. } => {}
             }
         }
-        let written = self.written[usize::from(node) - 1];
-        if written > before {
-            self.step(node, Event::Saved(written));
+
+        // Disk writes complete at once.
+        let last_write = self.last_writes[index_of(node)];
+        if last_write > previous_write {
+            self.handle_event(node, Event::Saved(last_write));
         }
     }
 
-    fn decide(&mut self, slot: u64, entry: Slot) {
-        self.first_decided.get_or_insert(self.steps);
-        let first = self.chosen.entry(slot).or_insert(entry);
-        self.disagreements += u64::from(!first.holds_same(&entry));
+    fn disarm(&mut self, node: u16, timer: &P::Timer) {
+        self.armed_timers.retain(|(owner, armed)| *owner != node || armed != timer);
     }
+
+    fn decide(&mut self, slot: u64, entry: Slot) {
+        self.decided_at_step.get_or_insert(self.steps);
+        let first = self.chosen.entry(slot).or_insert(entry);
+        if !first.holds_same(&entry) {
+            self.disagreements += 1;
+        }
+    }
+}
+
+/// Converts a node number, which starts at 1, to an index.
+fn index_of(node: u16) -> usize {
+    usize::from(node) - 1
 }
 
 impl SteppedProtocol for Paxos {
@@ -195,15 +218,12 @@ impl SteppedProtocol for Paxos {
     /// Returns `true` for an `Accept` that its acceptor would accept, so that the adversary delays
     /// it until the acceptor has promised a higher ballot. No other message brings a decision
     /// closer.
-    fn is_dangerous(
-        cluster: &SteppedCluster<Paxos>,
-        flight: &InFlight<crate::protocols::paxos::single::Message>,
-    ) -> bool {
-        use crate::protocols::paxos::single::Message::Accept;
-        matches!(&flight.msg, Accept(of) if of.ballot >= cluster.state(flight.to).promised)
+    fn is_dangerous(cluster: &SteppedCluster<Paxos>, message: &InFlight<paxos::Message>) -> bool {
+        let paxos::Message::Accept(proposal) = &message.msg else { return false };
+        proposal.ballot >= cluster.state(message.to).promised
     }
 
-    fn urgent(_: &SteppedCluster<Paxos>) -> Option<(u16, crate::protocols::paxos::single::Timer)> {
+    fn urgent_timer(_: &SteppedCluster<Paxos>) -> Option<(u16, paxos::Timer)> {
         None
     }
 }
@@ -217,20 +237,17 @@ impl SteppedProtocol for Raft {
         Vec::new()
     }
 
-    fn is_dangerous(
-        _: &SteppedCluster<Raft>,
-        _: &InFlight<crate::protocols::raft::Message>,
-    ) -> bool {
+    /// Delays nothing, because `urgent_timer` alone prevents the election of a leader.
+    fn is_dangerous(_: &SteppedCluster<Raft>, _: &InFlight<raft::Message>) -> bool {
         false
     }
 
     /// Returns the election timer of a node whose term is behind the highest term. Firing it makes
     /// the node vote for itself before a `RequestVote` arrives. Every node ends up doing so, and no
     /// candidate wins.
-    fn urgent(cluster: &SteppedCluster<Raft>) -> Option<(u16, Timer)> {
-        let newest = cluster.states().map(|(_, state)| state.term).max()?;
-        let mut behind = cluster.states().filter(|(_, state)| state.term < newest);
-        let (node, _) = behind.next()?;
+    fn urgent_timer(cluster: &SteppedCluster<Raft>) -> Option<(u16, Timer)> {
+        let highest_term = cluster.states().map(|(_, state)| state.term).max()?;
+        let (node, _) = cluster.states().find(|(_, state)| state.term < highest_term)?;
         cluster.armed_timers.contains(&(node, Timer::Election)).then_some((node, Timer::Election))
     }
 }

@@ -18,13 +18,14 @@ use membership_changes::ChangeOptions;
 #[doc(hidden)]
 pub use crate::compat::modules::experiments_studies_raft_random_faults::*;
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::scenarios::random_faults;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
-use crate::faults::random_schedule::{FaultMix, storm};
+use crate::faults::random_schedule::FaultMix;
 use crate::lab::replay::Replay;
-use crate::lab::scenario::{NetworkSpec, PlannedFault, Scenario};
+use crate::lab::scenario::{NetworkSpec, Scenario};
 use crate::lab::{Session, Trial};
-use crate::oracles::Severity;
+use crate::oracles::{Severity, Signal};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::raft::RaftSpec;
 use crate::sim::rng::mix;
@@ -69,6 +70,8 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
+/// The earliest time at which a fault starts.
+const FAULTS_START: Span = Span::millis(500);
 /// Fault-free time at the end of a run, in which the cluster must commit again and respond to
 /// clients.
 const RECOVERY_TIME: Span = Span::secs(4);
@@ -77,67 +80,81 @@ const RECOVERY_TIME: Span = Span::secs(4);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Outcome {
     seed: u64,
+    /// The number of violations of Raft's own safety invariants. The next two fields count failures
+    /// that clients can see.
     violations: u64,
     not_linearizable: u64,
     not_durable: u64,
     /// Whether a client received the response to a write after all faults were healed.
     recovered: bool,
+    /// The number of log entries that were committed.
     decided: u64,
     events: u64,
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "the catalogue lets a measurement refuse")]
-fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let outcomes = trials.run(|seed| run_trial(seed, settings));
-    let count = |bad: fn(&Outcome) -> bool| outcomes.iter().filter(|o| bad(o)).count() as u64;
-    let first_bad = outcomes.iter().find(|o| has_violation(o) || !o.recovered);
-    let row = Row(vec![
-        ("trials", Cell::Whole(trials.count)),
-        ("breached", Cell::Whole(count(|o| o.violations > 0))),
-        ("not_linearizable", Cell::Whole(count(|o| o.not_linearizable > 0))),
-        ("not_durable", Cell::Whole(count(|o| o.not_durable > 0))),
-        ("stalled_after", Cell::Whole(count(|o| !o.recovered))),
-        ("first_bad_seed", first_bad.map_or(Cell::Unknown, |o| Cell::Text(o.seed.to_string()))),
-        (
-            "first_bad_token",
-            first_bad.map_or(Cell::Unknown, |o| Cell::Text(token(o.seed, settings))),
-        ),
-        ("decided", Cell::Whole(outcomes.iter().map(|o| o.decided).sum())),
-        ("events", Cell::Whole(outcomes.iter().map(|o| o.events).sum())),
-    ]);
-    Ok(Measured { rows: vec![row], published: None })
+impl Outcome {
+    fn count_violations(&mut self, signals: &[Signal]) {
+        for finding in signals.iter().filter_map(Signal::raised) {
+            if finding.grade == Severity::Breach {
+                self.violations += 1;
+            }
+            match finding.property {
+                "linearizable" => self.not_linearizable += 1,
+                "durable" => self.not_durable += 1,
+                _ => {}
+            }
+        }
+    }
+
+    fn is_bad(&self) -> bool {
+        self.violations + self.not_linearizable + self.not_durable > 0 || !self.recovered
+    }
 }
 
-fn has_violation(outcome: &Outcome) -> bool {
-    outcome.violations + outcome.not_linearizable + outcome.not_durable > 0
+#[expect(clippy::unnecessary_wraps, reason = "`Experiment::measure` has this signature")]
+fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
+    let outcomes = trials.run(|seed| run_trial(seed, settings));
+    let count = |is_counted: fn(&Outcome) -> bool| {
+        Cell::Whole(outcomes.iter().filter(|outcome| is_counted(outcome)).count() as u64)
+    };
+    let bad_seed = outcomes.iter().find(|outcome| outcome.is_bad()).map(|outcome| outcome.seed);
+    let bad_token = bad_seed.map(|seed| token(seed, settings));
+    let row = Row(vec![
+        ("trials", Cell::Whole(trials.count)),
+        ("breached", count(|outcome| outcome.violations > 0)),
+        ("not_linearizable", count(|outcome| outcome.not_linearizable > 0)),
+        ("not_durable", count(|outcome| outcome.not_durable > 0)),
+        ("stalled_after", count(|outcome| !outcome.recovered)),
+        ("first_bad_seed", bad_seed.map_or(Cell::Unknown, |seed| Cell::Text(seed.to_string()))),
+        ("first_bad_token", bad_token.map_or(Cell::Unknown, Cell::Text)),
+        ("decided", Cell::Whole(outcomes.iter().map(|outcome| outcome.decided).sum())),
+        ("events", Cell::Whole(outcomes.iter().map(|outcome| outcome.events).sum())),
+    ]);
+    Ok(Measured { rows: vec![row], published: None })
 }
 
 fn run_trial(seed: u64, settings: &Settings) -> Outcome {
     let scenario = build_scenario(seed, settings);
     let mut outcome = Outcome { seed, ..Outcome::default() };
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
-    let mut count = |signals: &[crate::oracles::Signal]| {
-        for signal in signals {
-            let crate::oracles::Signal::Raised(finding) = signal else { continue };
-            outcome.violations += u64::from(finding.grade == Severity::Breach);
-            outcome.not_linearizable += u64::from(finding.property == "linearizable");
-            outcome.not_durable += u64::from(finding.property == "durable");
-        }
-    };
-    let storm_ends = Instant(scenario.until.0 - RECOVERY_TIME.0);
-    trial.run(storm_ends, |_, signals| {
-        count(signals);
+
+    // Run the period with faults, and then the recovery period, in which a write must succeed.
+    let faults_end = Instant(scenario.until.0 - RECOVERY_TIME.0);
+    trial.run(faults_end, |_, signals| {
+        outcome.count_violations(signals);
         ControlFlow::Continue(())
     });
+
     trial.run(Instant(scenario.until.0), |record, signals| {
-        count(signals);
+        outcome.count_violations(signals);
         // A commit would prove too little: every new leader commits a no-op.
-        outcome.recovered |= matches!(
-            record.what,
-            EventKind::Client(ClientReport::Returned { op: Op::Write { .. }, .. })
-        );
+        if let EventKind::Client(ClientReport::Returned { op: Op::Write { .. }, .. }) = record.what
+        {
+            outcome.recovered = true;
+        }
         ControlFlow::Continue(())
     });
+
     outcome.decided = trial.oracles().truth().logs().len();
     outcome.events = trial.world().events();
     outcome
@@ -153,64 +170,55 @@ fn token(seed: u64, settings: &Settings) -> String {
 }
 
 fn build_scenario(seed: u64, settings: &Settings) -> Scenario {
-    let storm = scenario(
-        seed,
-        settings.whole("strikes") as u32,
-        Span::secs(settings.whole("seconds")),
-        settings.whole("amnesia") == 1,
-    );
-    match settings.whole("members") {
-        0 => storm,
-        how => membership_changes::changing(
-            storm,
-            seed,
-            ChangeOptions { joint: how == 2, commit_first: how != 3 },
-        ),
-    }
+    let fault_count = settings.whole("strikes") as u32;
+    let duration = Span::secs(settings.whole("seconds"));
+    let amnesia = settings.whole("amnesia") == 1;
+    let base = scenario(seed, fault_count, duration, amnesia);
+
+    // The `members` parameter describes these numbers.
+    let options = match settings.whole("members") {
+        0 => return base,
+        1 => ChangeOptions { joint: false, commit_first: true },
+        2 => ChangeOptions { joint: true, commit_first: true },
+        _ => ChangeOptions { joint: false, commit_first: false },
+    };
+    membership_changes::changing(base, seed, options)
 }
 
 /// Builds the scenario of one trial. The seed determines the cluster size, network, switches and
 /// faults.
-pub fn scenario(seed: u64, strikes: u32, lasts: Span, amnesia: bool) -> Scenario {
+pub fn scenario(seed: u64, fault_count: u32, duration: Span, amnesia: bool) -> Scenario {
+    // Hash the seed with a salt, and take the settings from the bits of the result.
     let random_bits = mix(seed ^ 0x5EED);
     let nodes = 3 + (random_bits % 5) as u16;
-    let until = Span::millis(500) + lasts;
-    let from = Span::millis(500);
-    let byzantine_nodes = Vec::new();
+    let is_set = |bit: u32| (random_bits >> bit) & 1 == 1;
+    let spec = RaftSpec { pre_vote: is_set(10), check_quorum: is_set(11), ..RaftSpec::default() };
+    // Two bits choose a rate of 0, 5, 10 or 15%.
+    let rate = |first_bit: u32| Rate::ppm(((random_bits >> first_bit) & 3) as u32 * 50_000);
+    let network = NetworkSpec {
+        loss: rate(12),
+        duplicate: rate(14),
+        reorder: rate(16),
+        ..NetworkSpec::default()
+    };
+
+    let faults_end = FAULTS_START + duration;
     let fault_mix = FaultMix {
         nodes,
         led: true,
-        strikes,
-        from,
-        until,
+        strikes: fault_count,
+        from: FAULTS_START,
+        until: faults_end,
         only: None,
-        liars: byzantine_nodes,
+        liars: Vec::new(),
         amnesia,
-    };
-    let strikes = storm(seed, &fault_mix).into_iter().zip(1..);
-    let faults = strikes.map(|(strike, k)| PlannedFault {
-        id: format!("strike-{k}"),
-        at: strike.at,
-        until: Some(strike.until),
-        fault: strike.fault,
-    });
-    let share = |shift: u32| Rate::ppm((random_bits >> shift & 3) as u32 * 50_000);
-    let spec = RaftSpec {
-        pre_vote: random_bits >> 10 & 1 == 1,
-        check_quorum: random_bits >> 11 & 1 == 1,
-        ..RaftSpec::default()
     };
     let clients = RegisterSpec { keys: 3, clients: 3, rate_per_second: 60, ..Default::default() };
     Scenario {
-        network: NetworkSpec {
-            loss: share(12),
-            duplicate: share(14),
-            reorder: share(16),
-            ..NetworkSpec::default()
-        },
+        network,
         workload: WorkloadSpec::Register(clients),
-        faults: faults.collect(),
-        until: until + RECOVERY_TIME,
+        faults: random_faults(seed, &fault_mix),
+        until: faults_end + RECOVERY_TIME,
         ..Scenario::plain("a storm", ProtocolSpec::Raft(spec), nodes)
     }
 }
