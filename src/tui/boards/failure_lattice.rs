@@ -1,5 +1,11 @@
-//! The lattice page, which shows which failure classes can simulate which others. Each arrow in the
-//! lattice is a claim about two classes. It is checked by simulation and can be opened as a run.
+//! The lattice page, which shows which failure classes can simulate which others.
+//!
+//! Each arrow in the lattice (an entry of `ARROWS`) is a claim about two classes, such as "omission
+//! can simulate crash". The page checks the claims by simulation, one at a time, and can open a run
+//! that demonstrates each.
+//!
+//! One class *can simulate* another if it can behave so that only the faulty node could tell the
+//! two apart. In a claim, `by` is the class that simulates and `of` is the class that is simulated.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -39,16 +45,21 @@ const LEGEND: &str = "| can simulate the class below · : violates the same prop
 const DIAGRAM_WIDTH: u16 = 24;
 /// Minimum screen width for showing the diagram next to the list of claims that one failure class
 /// can simulate another.
-const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
+const DIAGRAM_SCREEN_WIDTH_MIN: u16 = 78;
+/// A page that is taller than this has a blank row below its title.
+const TOP_MARGIN_ABOVE_HEIGHT: u16 = 24;
 
 /// The page that shows which failure classes can simulate which others, with the claims checked so
 /// far.
 #[derive(Debug, Default)]
 pub struct Lattice {
+    /// The results so far, in the order of `ARROWS`.
     claim_results: Vec<Proved>,
     /// The check of the next claim, which takes too long for one frame.
     check: Option<Background<Result<Proved, String>>>,
+    /// The index in `ARROWS` of the selected claim.
     selected: usize,
+    /// Why a check could not be run. No further claim is checked after that.
     error: Option<String>,
     /// The tab to which Esc returns.
     pub(in crate::tui) opener: Option<super::Board>,
@@ -60,7 +71,7 @@ impl Lattice {
         self.error.is_none() && self.claim_results.len() < ARROWS.len()
     }
 
-    /// Works for a moment on the next unchecked claim about two failure classes.
+    /// Starts or continues the check of the next claim, and stores its result once it is known.
     pub(super) fn check_next_claim(&mut self) {
         let Some(arrow) = ARROWS.get(self.claim_results.len()) else { return };
         let prove = move || arrow.prove(&TRIALS).map_err(|report| report.to_string());
@@ -85,10 +96,11 @@ impl Lattice {
     pub(super) fn selected_run(&self) -> Option<Result<Start, String>> {
         let proved = self.claim_results.get(self.selected)?;
         let name = format!("{}, {}", proved.by.title(), proved.of.title());
+        // The result holds a replay token, a string from which its run can be recreated.
         let opened = Replay::from_token(&proved.token).and_then(|replay| replay.open());
         Some(match opened {
             Ok(session) => Ok(Start::Replay { session: Box::new(session), name }),
-            Err(wrong) => Err(wrong.to_string()),
+            Err(error) => Err(error.to_string()),
         })
     }
 
@@ -97,67 +109,79 @@ impl Lattice {
     pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let progress = format!("{} of {} claims checked", self.claim_results.len(), ARROWS.len());
         let area = super::draw_title(theme, "Which class can simulate which", &progress, area, buf);
-        let rows = ARROWS.len().max(DIAGRAM.len()) as u16;
-        let (top, below) = split_top(split_top(area, u16::from(area.height > 24)).1, rows);
+        let top_margin = u16::from(area.height > TOP_MARGIN_ABOVE_HEIGHT);
+        let (_, body) = split_top(area, top_margin);
+        let (top, below) = split_top(body, ARROWS.len().max(DIAGRAM.len()) as u16);
+
         let mut prose = Prose::new(theme, area.width);
-        let mut list = top;
-        if area.width >= PICTURE_SCREEN_WIDTH_MIN {
+        let mut list_area = top;
+        if area.width >= DIAGRAM_SCREEN_WIDTH_MIN {
             for (row, line) in (0..).zip(DIAGRAM) {
                 put(buf, top, row, line, theme.ink(StyleRole::Text));
             }
             prose.add_paragraph(1, StyleRole::Muted, LEGEND);
-            list = Rect { x: top.x + DIAGRAM_WIDTH, width: top.width - DIAGRAM_WIDTH, ..top };
+            list_area = Rect { x: top.x + DIAGRAM_WIDTH, width: top.width - DIAGRAM_WIDTH, ..top };
         }
-        for (row, (place, arrow)) in (0..).zip(ARROWS.iter().enumerate()) {
+        self.draw_claims(theme, list_area, buf);
+
+        self.describe_selected(&mut prose);
+        let (_, bounds_area) = split_top(below, prose.height() + 1);
+        prose.draw(below, buf);
+        draw_bounds(theme, bounds_area, buf);
+    }
+
+    /// Lists the claims, each with a mark for its result.
+    fn draw_claims(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        for (index, arrow) in ARROWS.iter().enumerate() {
             let claim = arrow.claim();
-            let (mark, style) = match self.claim_results.get(place).map(|proved| proved.holds) {
+            let (mark, style) = match self.claim_results.get(index) {
                 None => ('…', StyleRole::Muted),
-                Some(false) => ('?', StyleRole::Error),
-                Some(true) if claim == Claim::CannotImitate => ('╳', StyleRole::Failure),
-                Some(true) => ('→', StyleRole::Contained),
+                Some(result) if !result.holds => ('?', StyleRole::Error),
+                Some(_) if claim == Claim::CannotImitate => ('╳', StyleRole::Failure),
+                Some(_) => ('→', StyleRole::Contained),
             };
-            let style = if place == self.selected { StyleRole::Selection } else { style };
-            // The legend has the long form, for which the row is too short.
-            let words = if claim == Claim::Harms { "can harm like" } else { claim.words() };
-            let line = format!("{mark} {} {words} {}", arrow.by.title(), arrow.of.title());
-            put(buf, list, row, &clip(&line, usize::from(list.width)), theme.ink(style));
+            let style = if index == self.selected { StyleRole::Selection } else { style };
+            // The usual wording of this claim is too long for the row. Use a short one, and leave
+            // the long one to the legend.
+            let relation = if claim == Claim::Harms { "can harm like" } else { claim.words() };
+            let line = format!("{mark} {} {relation} {}", arrow.by.title(), arrow.of.title());
+            put(buf, area, index as u16, &clip(&line, usize::from(area.width)), theme.ink(style));
         }
+    }
+
+    /// Appends the selected claim's explanation, evidence and source to `prose`.
+    fn describe_selected(&self, prose: &mut Prose<'_>) {
         let arrow = &ARROWS[self.selected];
+        let (style, evidence) = match (self.claim_results.get(self.selected), &self.error) {
+            (Some(result), _) if result.holds => {
+                (StyleRole::Accent, english::capitalised(&result.evidence))
+            }
+            (Some(result), _) => (StyleRole::Error, format!("Not confirmed: {}", result.evidence)),
+            (None, Some(error)) => (StyleRole::Error, error.clone()),
+            (None, None) => (StyleRole::Muted, "Not checked yet.".to_owned()),
+        };
+        // Each number is a rank. If space is short, the highest ranks are left out.
         prose.add_blank_row(2);
         prose.add_paragraph(0, StyleRole::Text, arrow.says);
-        match (self.claim_results.get(self.selected), &self.error) {
-            (Some(proved), _) if proved.holds => {
-                prose.add_paragraph(0, StyleRole::Accent, &english::capitalised(&proved.evidence));
-            }
-            (Some(proved), _) => {
-                prose.add_paragraph(
-                    0,
-                    StyleRole::Error,
-                    &format!("Not confirmed: {}", proved.evidence),
-                );
-            }
-            (None, Some(wrong)) => prose.add_paragraph(0, StyleRole::Error, wrong),
-            (None, None) => prose.add_paragraph(0, StyleRole::Muted, "Not checked yet."),
-        }
+        prose.add_paragraph(0, style, &evidence);
         prose.add_paragraph(3, StyleRole::Muted, arrow.source);
-        let bounds = split_top(below, prose.height() + 1).1;
-        prose.draw(below, buf);
-        draw_bounds(theme, bounds, buf);
     }
 }
 
 /// Draws a table of how many nodes consensus needs to tolerate `t` faults in each timing model,
 /// such as synchronous or asynchronous. Draws nothing if the table does not fit.
 fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let head = "Nodes needed for t faults  synchronous  asynchronous  partially synchronous";
-    if usize::from(area.height) <= BOUNDS.len() || usize::from(area.width) < head.len() {
+    let heading = "Nodes needed for t faults  synchronous  asynchronous  partially synchronous";
+    if usize::from(area.height) <= BOUNDS.len() || usize::from(area.width) < heading.len() {
         return;
     }
-    put(buf, area, 0, head, theme.ink(StyleRole::Title));
+    put(buf, area, 0, heading, theme.ink(StyleRole::Title));
     for (row, bound) in (1..).zip(BOUNDS) {
-        let sync = bound.synchronous;
-        let none = if bound.asynchronous == "none" { "impossible" } else { bound.asynchronous };
-        let line = format!("{:<26} {sync:<12} {none:<13} {}", bound.title(), bound.partial);
+        let synchronous = bound.synchronous;
+        let asynchronous =
+            if bound.asynchronous == "none" { "impossible" } else { bound.asynchronous };
+        let line =
+            format!("{:<26} {synchronous:<12} {asynchronous:<13} {}", bound.title(), bound.partial);
         put(buf, area, row, &line, theme.ink(StyleRole::Text));
     }
 }

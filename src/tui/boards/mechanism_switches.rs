@@ -20,54 +20,51 @@ const DETAIL_ROWS: u16 = 10;
 pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut Buffer) {
     let Some(lab) = context.lab else { return };
     let switches = &lab.scene.switches;
+    // Three more rows are needed: two for the border, and one for the scroll hint below the list.
     let height = (switches.len() as u16 + DETAIL_ROWS + 3).min(area.height);
     let inner = draw_centred_box(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
-    let room = usize::from(inner.height.saturating_sub(DETAIL_ROWS + 1)).max(1).min(switches.len());
-    let window = Viewport::around(selected, switches.len(), room);
-    for (row, place) in (0..).zip(window.range()) {
-        let (switch, on) = &switches[place];
-        let mark = if *on { "● on " } else { "○ off" };
-        let style = match (place == selected, on) {
-            (true, _) => StyleRole::Selection,
-            (false, true) => StyleRole::Contained,
-            (false, false) => StyleRole::Muted,
-        };
+
+    let list_height =
+        usize::from(inner.height.saturating_sub(DETAIL_ROWS + 1)).max(1).min(switches.len());
+    let viewport = Viewport::around(selected, switches.len(), list_height);
+    for (row, index) in (0..).zip(viewport.range()) {
+        let (switch, is_on) = switches[index];
+        let (mark, style) =
+            if is_on { ("● on ", StyleRole::Contained) } else { ("○ off", StyleRole::Muted) };
+        let style = if index == selected { StyleRole::Selection } else { style };
         let text = format!("{mark}  {}", mechanisms::setting_title(switch));
         put(buf, inner, row, &text, context.theme.ink(style));
     }
-    put(buf, inner, room as u16, &window.hint(), context.theme.ink(StyleRole::Muted));
+    put(buf, inner, list_height as u16, &viewport.hint(), context.theme.ink(StyleRole::Muted));
+
     let mut prose = Prose::new(context.theme, inner.width);
-    match switches.get(selected).map(|(switch, _)| mechanisms::of_switch(switch)) {
-        Some(Some(known)) => {
-            prose.add_paragraph(
-                0,
-                StyleRole::Contained,
-                &format!("Protects against: {}", known.contains),
-            );
-            prose.add_paragraph(1, StyleRole::Error, &format!("Does not cover: {}", known.misses));
-            prose.add_paragraph(2, StyleRole::Text, &format!("Cost: {}", known.costs));
-            prose.add_paragraph(3, StyleRole::Muted, known.source);
-        }
-        Some(None) => {
-            let switch = switches[selected].0;
-            if let Some([rule, without]) = mechanisms::rules::describe(switch) {
-                prose.add_paragraph(0, StyleRole::Contained, rule);
-                prose.add_paragraph(1, StyleRole::Error, &format!("Without it, {without}."));
-            } else {
-                let text = mechanisms::option_effect(switch)
-                    .unwrap_or("This is a setting of the protocol.");
-                prose.add_paragraph(0, StyleRole::Text, text);
-            }
-        }
-        None => {
-            prose.add_paragraph(
-                0,
-                StyleRole::Muted,
-                "This scenario has no mechanisms to turn on or off.",
-            );
-        }
+    if let Some((switch, _)) = switches.get(selected) {
+        describe(switch, &mut prose);
+    } else {
+        let text = "This scenario has no mechanisms to turn on or off.";
+        prose.add_paragraph(0, StyleRole::Muted, text);
     }
-    prose.draw(split_top(inner, room as u16 + 1).1, buf);
+    let (_, details_area) = split_top(inner, list_height as u16 + 1);
+    prose.draw(details_area, buf);
+}
+
+/// Describes a switch, which controls a mechanism, a rule of the protocol or some other option.
+fn describe(switch: &str, prose: &mut Prose<'_>) {
+    // Each number is a rank. If space is short, the highest ranks are left out.
+    if let Some(mechanism) = mechanisms::of_switch(switch) {
+        let protection = format!("Protects against: {}", mechanism.contains);
+        prose.add_paragraph(0, StyleRole::Contained, &protection);
+        prose.add_paragraph(1, StyleRole::Error, &format!("Does not cover: {}", mechanism.misses));
+        prose.add_paragraph(2, StyleRole::Text, &format!("Cost: {}", mechanism.costs));
+        prose.add_paragraph(3, StyleRole::Muted, mechanism.source);
+    } else if let Some(rule) = mechanisms::rules::describe(switch) {
+        prose.add_paragraph(0, StyleRole::Contained, rule.statement);
+        prose.add_paragraph(1, StyleRole::Error, &format!("Without it, {}.", rule.without));
+    } else {
+        let effect =
+            mechanisms::option_effect(switch).unwrap_or("This is a setting of the protocol.");
+        prose.add_paragraph(0, StyleRole::Text, effect);
+    }
 }
 
 #[cfg(test)]

@@ -1,8 +1,13 @@
 //! Boards: full-screen pages that present results from simulation runs.
 //!
-//! The boards are the run's switches and the four tabs of the taxonomy screen: the classes, the
-//! tolerance table, the lattice and the table of remedies. The tables read stored results, and the
+//! One board lists the *switches*, the mechanisms that can be turned on or off in the open run. The
+//! other four are the tabs of the taxonomy screen: the failure classes, the tolerance table, the
+//! table of mechanism effects (`Remedies`) and the lattice. The tables read stored results, and the
 //! lattice checks its claims while it is visible. Every outcome shown comes from an actual run.
+//!
+//! The application passes each command to `Board::handle`, and carries out the `BoardRequest` that
+//! it returns. Between frames it calls `compute_results`. An `Offer` describes a command that is
+//! available now, for the footer and the help.
 
 mod failure_lattice;
 pub(crate) mod lesson_figures;
@@ -33,7 +38,7 @@ use crate::tui::views::view_inputs::Drawn;
 /// Message shown when the user presses Enter on a result that is still being simulated.
 const NOT_FINISHED_MESSAGE: &str = "This run has not finished yet.";
 
-/// The height from which a page has a row to spare for its tabs.
+/// Minimum height at which a page shows the row of tabs.
 const TABS_MIN_HEIGHT: u16 = 22;
 
 /// A full-screen page.
@@ -71,17 +76,23 @@ impl Board {
         }
     }
 
-    /// Handles a command, or returns `None` if it means nothing here. `switches` is the number of
-    /// mechanisms in the open run.
-    pub(super) fn handle(&mut self, command: Command, switches: usize) -> Option<BoardRequest> {
+    /// Handles a command, or returns `None` if it means nothing here. `switch_count` is the number
+    /// of mechanisms in the open run.
+    pub(super) fn handle(&mut self, command: Command, switch_count: usize) -> Option<BoardRequest> {
+        // The taxonomy has commands of its own, and gives some common ones another meaning, so it
+        // goes first.
         if let Board::Taxonomy(taxonomy) = self
             && let Some(request) = taxonomy.handle(command)
         {
             return Some(request);
         }
         match (&mut *self, command) {
+            // Switch between the results for one fault and those for more than a protocol is
+            // designed for.
             (Board::Table(table), Command::SwitchStrength) => table.switch_strength(),
-            (_, Command::Action(Action::Move(way))) => self.move_selection(way, switches),
+            (_, Command::Action(Action::Move(direction))) => {
+                self.move_selection(direction, switch_count);
+            }
             (_, Command::BACK) => return Some(BoardRequest::Close),
             (_, Command::OPEN | Command::Action(Action::Run)) => return Some(self.open()),
             _ => return None,
@@ -89,12 +100,12 @@ impl Board {
         Some(BoardRequest::Nothing)
     }
 
-    pub(super) fn move_selection(&mut self, direction: Arrow, switches: usize) {
+    pub(super) fn move_selection(&mut self, direction: Arrow, switch_count: usize) {
         match self {
             Board::Switches(selected) => match direction {
                 Arrow::Up | Arrow::Left => *selected = selected.saturating_sub(1),
                 Arrow::Down | Arrow::Right => {
-                    *selected = (*selected + 1).min(switches.saturating_sub(1));
+                    *selected = (*selected + 1).min(switch_count.saturating_sub(1));
                 }
             },
             Board::Table(table) => table.move_selection(direction),
@@ -104,25 +115,29 @@ impl Board {
         }
     }
 
+    /// Handles Enter.
     fn open(&self) -> BoardRequest {
-        let opened = match self {
-            Board::Switches(selected) => return BoardRequest::ToggleMechanism(*selected),
-            Board::Taxonomy(taxonomy) => return taxonomy.open(),
-            Board::Table(table) => return tolerance_cells::open(table.selected_cell()),
-            Board::Lattice(lattice) => lattice.selected_run(),
-            Board::Remedies(remedies) => {
-                Some(remedies.selected_run().ok_or_else(|| "This cell has no run.".to_owned()))
+        match self {
+            Board::Switches(selected) => BoardRequest::ToggleMechanism(*selected),
+            Board::Taxonomy(taxonomy) => taxonomy.open(),
+            Board::Table(table) => tolerance_cells::open(table.selected_cell()),
+            Board::Lattice(lattice) => {
+                let run = lattice.selected_run();
+                BoardRequest::OpenRun(run.unwrap_or_else(|| Err(NOT_FINISHED_MESSAGE.to_owned())))
             }
-        };
-        BoardRequest::OpenRun(opened.unwrap_or_else(|| Err(NOT_FINISHED_MESSAGE.to_owned())))
+            Board::Remedies(remedies) => {
+                let run = remedies.selected_run();
+                BoardRequest::OpenRun(run.ok_or_else(|| "This cell has no run.".to_owned()))
+            }
+        }
     }
 
     /// Computes results until all are known or the frame must be drawn.
     pub(super) fn compute_results(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         while self.is_busy() {
-            match self {
-                Board::Switches(_) | Board::Table(_) | Board::Taxonomy(_) | Board::Remedies(_) => {}
-                Board::Lattice(lattice) => lattice.check_next_claim(),
+            // Only the lattice computes anything. The other boards are never busy.
+            if let Board::Lattice(lattice) = self {
+                lattice.check_next_claim();
             }
             if out_of_time() {
                 return;
@@ -137,7 +152,7 @@ impl Commands for Board {
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
-        let opens = match self {
+        let open_help = match self {
             Board::Switches(_) => "Turns the selected mechanism on or off.",
             Board::Taxonomy(_) => {
                 "Injects the selected class, or opens the run of the selected cell."
@@ -145,7 +160,7 @@ impl Commands for Board {
             _ => "Opens the run behind the selected result.",
         };
         let mut offers = vec![
-            Offer::new(&[Command::OPEN], self.enter(), opens),
+            Offer::new(&[Command::OPEN], self.enter(), open_help),
             Offer::new(&[Command::BACK], "leave", "Closes this page."),
         ];
         match self {
@@ -157,12 +172,13 @@ impl Commands for Board {
         }
         offers.push(Offer::new(&ARROWS, "move", "Moves the selection."));
         if !matches!(self, Board::Switches(_)) {
-            offers.push(Offer::new(&[Command::OpenLab], "lab", opens));
+            offers.push(Offer::new(&[Command::OpenLab], "lab", open_help));
         }
         offers
     }
 }
 
+/// Draws a board, below the row of tabs if it has one.
 pub(super) fn draw(
     context: &Context<'_>,
     board: &Board,
@@ -199,27 +215,23 @@ fn draw_tabs(
     ];
     let mut row = Row::new(context.theme);
     for (action, name, is_open) in tabs {
-        let (style, [open, close]) = if is_open {
-            (StyleRole::Selection, ["[ ", " ]"])
-        } else {
-            (StyleRole::Muted, ["  "; 2])
-        };
-        row.add(style, open);
+        let style = if is_open { StyleRole::Selection } else { StyleRole::Muted };
+        row.add(style, if is_open { "[ " } else { "  " });
         row.add_key((style, &context.keymap.key(action)), (style, name));
-        row.add(style, close);
+        row.add(style, if is_open { " ]" } else { "  " });
     }
-    let (top, rest) = split_top(area, 1);
+    let (top, body) = split_top(area, 1);
     context.draw_keys(&[row], top, buf, drawn);
-    rest
+    body
 }
 
 /// Draws a title in the first row, with a note on the right if it fits; returns the other rows.
 fn draw_title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buffer) -> Rect {
-    let (top, rest) = split_top(area, 1);
+    let (top, body) = split_top(area, 1);
     let title = Row::new(theme).say(StyleRole::Title, title.to_owned());
     title.draw(top, buf);
     Row::new(theme).say(StyleRole::Muted, note.to_owned()).draw_right(top, title.width() + 2, buf);
-    rest
+    body
 }
 
 /// What a full-screen page asks the application to do in response to a command.

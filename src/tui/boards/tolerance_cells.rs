@@ -1,7 +1,12 @@
 //! The cells of the tolerance table, as both the table and the taxonomy screen show them.
+//!
+//! A `Cell` holds the stored `Verdict` of one protocol against one failure class. There is a table
+//! for each `Strength`: with one fault, and with more faults than the protocol is designed for.
+
+use itertools::Itertools;
 
 use super::BoardRequest;
-use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid};
+use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid, GridCell, GridRow};
 use crate::experiments::tolerance::{Cell, Strength, Verdict, classes, protocols, row, stored};
 use crate::faults::Class;
 use crate::lab::Session;
@@ -27,6 +32,7 @@ enum Spelling {
 }
 
 impl Spelling {
+    /// Chooses the full spelling if the table of all protocols then fits in `width`.
     fn for_width(strength: Strength, width: u16) -> Spelling {
         let all: Vec<&str> = protocols().map(|entry| entry.name).collect();
         let fits = Spelling::Full.grid(&all, strength).width() <= width.into();
@@ -43,14 +49,16 @@ impl Spelling {
         }
     }
 
-    /// Spells out the abbreviations.
-    fn key(self, strength: Strength) -> String {
-        let short =
-            used_verdicts(strength).filter(|verdict| self.verdict(*verdict) != verdict.word());
-        let explain = |verdict: Verdict| format!("{}={}", self.verdict(verdict), verdict.word());
-        short.map(explain).collect::<Vec<_>>().join("  ")
+    /// Spells out the abbreviated verdicts that the table uses, such as `ok=tolerated`.
+    fn abbreviations(self, strength: Strength) -> String {
+        used_verdicts(strength)
+            .filter(|verdict| self.verdict(*verdict) != verdict.word())
+            .map(|verdict| format!("{}={}", self.verdict(verdict), verdict.word()))
+            .join("  ")
     }
 
+    /// Returns a column's heading. The short spelling breaks long titles over two lines. A class is
+    /// identified by the digit key that injects it.
     fn heading(self, class: &Class) -> &'static str {
         match (self, class.digit) {
             (Spelling::Short, '1') => "crash-\nstop",
@@ -67,9 +75,12 @@ impl Spelling {
     fn grid(self, protocols: &[&'static str], strength: Strength) -> Grid {
         let mut rows = Vec::new();
         for protocol in protocols {
-            let cells = row(protocol, strength)
-                .map(|cell| (style(cell.verdict), self.verdict(cell.verdict).to_owned()));
-            rows.push((first_fit([display_name(protocol), protocol], LABEL_MAX), cells.collect()));
+            let label = first_fit([display_name(protocol), protocol], LABEL_MAX);
+            let cells = row(protocol, strength).map(|cell| GridCell {
+                style: style(cell.verdict),
+                text: self.verdict(cell.verdict).to_owned(),
+            });
+            rows.push(GridRow { label, cells: cells.collect() });
         }
         Grid {
             headings: classes().map(|class| self.heading(class)).collect(),
@@ -77,7 +88,7 @@ impl Spelling {
             selected_row: None,
             selected_column: 0,
             column_width_min: if self == Spelling::Full { COLUMN_WIDTH_MIN } else { 0 },
-            key: self.key(strength),
+            abbreviations: self.abbreviations(strength),
         }
     }
 }
@@ -103,46 +114,58 @@ fn used_verdicts(strength: Strength) -> impl Iterator<Item = Verdict> {
     })
 }
 
-/// Defines the words that appear in one of the two tables.
+/// Defines the verdicts that appear in the table for `strength`.
 pub(super) fn legend(strength: Strength) -> String {
-    let define = |verdict: Verdict| format!("{}: {}", verdict.word(), verdict.meaning());
-    used_verdicts(strength).map(define).collect::<Vec<_>>().join(" · ")
+    used_verdicts(strength)
+        .map(|verdict| format!("{}: {}", verdict.word(), verdict.meaning()))
+        .join(" · ")
 }
 
 /// Returns a title such as `Raft against crash-stop`.
 pub(super) fn title(cell: &Cell) -> String {
     let class = classes().find(|class| class.name == cell.class);
-    let class = class.map_or(cell.class.as_str(), |class| class.title());
-    format!("{} against {class}", display_name(&cell.protocol))
+    let class_title = class.map_or(cell.class.as_str(), |class| class.title());
+    format!("{} against {class_title}", display_name(&cell.protocol))
 }
 
 /// Appends what was injected and measured to `prose` and, as space allows, the protocol's design.
 pub(super) fn describe(cell: &Cell, prose: &mut Prose<'_>) {
-    let mut add = |rank, label: &str, text: &str| {
-        prose.add_hanging(rank, (StyleRole::Muted, label), INDENT, (StyleRole::Text, text));
-    };
-    for (label, text) in cell.result() {
-        add(0, label, &text);
+    for detail in cell.result() {
+        add_detail(prose, 0, detail.label, &detail.text);
     }
-    for ((label, text), rank) in cell.method().into_iter().zip([1, 3]) {
-        add(rank, label, &text);
+    // `method` describes the runs and then the cluster. The cluster gets the higher rank, so it is
+    // left out sooner if space is short.
+    for (detail, rank) in cell.method().into_iter().zip([1, 3]) {
+        add_detail(prose, rank, detail.label, &detail.text);
     }
     if let Ok(entry) = name_lookup::protocol(&cell.protocol) {
-        add(4, "Built for", entry.bears);
-        add(4, "Broken by", entry.breaks);
+        add_detail(prose, 4, "Built for", entry.bears);
+        add_detail(prose, 4, "Broken by", entry.breaks);
     }
+}
+
+/// Appends a labelled paragraph. If space is short, those with the highest `rank` are left out.
+fn add_detail(prose: &mut Prose<'_>, rank: u8, label: &str, text: &str) {
+    prose.add_hanging(rank, (StyleRole::Muted, label), INDENT, (StyleRole::Text, text));
 }
 
 /// Opens the cell's worst run, paused where its verdict first shows.
 pub(super) fn open(cell: Option<&Cell>) -> BoardRequest {
-    let run = cell.and_then(|cell| Some((cell.scenario()?, cell.worst.as_ref()?)));
-    let Some((scenario, run)) = run else {
-        return BoardRequest::Notify("This cell has no run, because there is nothing to inject.");
-    };
+    match cell.and_then(worst_run) {
+        Some(start) => BoardRequest::OpenRun(Ok(start)),
+        None => BoardRequest::Notify("This cell has no run, because there is nothing to inject."),
+    }
+}
+
+/// Simulates the run with the cell's worst outcome again, from its stored seed up to its stored
+/// time.
+fn worst_run(cell: &Cell) -> Option<Start> {
+    let scenario = cell.scenario()?;
+    let worst = cell.worst.as_ref()?;
     let name = scenario.title.clone();
-    let mut session = Session::new(scenario, run.seed);
-    session.advance_to(Instant(run.at.0), MOVES_MAX);
-    BoardRequest::OpenRun(Ok(Start::Replay { session: Box::new(session), name }))
+    let mut session = Session::new(scenario, worst.seed);
+    session.advance_to(Instant(worst.at.0), MOVES_MAX);
+    Some(Start::Replay { session: Box::new(session), name })
 }
 
 /// Returns a protocol's display name, such as `PBFT` for `pbft`.
@@ -164,8 +187,9 @@ mod tests {
         let is_unpromised = ["FALSE DEATH", "LOST ORDER"].contains(&word(run));
         let is_unsafe = matches!(run.state, State::Unsafe(_)) && !is_unpromised;
         let is_failing = run.failure().is_some_and(|failure| !failure.is_over);
-        let is_harmed =
-            is_failing || is_unpromised || run.cluster.only_detects && word(run) == "SUSPECTED";
+        let is_harmed = is_failing
+            || is_unpromised
+            || run.cluster.is_failure_detector && word(run) == "SUSPECTED";
         let is_blocked = ["BLOCKED", "IN DOUBT"].contains(&word(run));
         let has_no_writes = run.current.requests.are_writes_failing;
         match verdict {

@@ -1,5 +1,9 @@
 //! The table of protocols and failure classes. It shows the stored results of
 //! `experiments::tolerance`, and can open the run behind a cell.
+//!
+//! A row is a protocol, a column is a failure class, and a cell is the verdict of the worst run.
+//! There are results for two *strengths*, between which the user switches: one fault, and more
+//! faults than the protocol is designed for.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -8,7 +12,7 @@ use super::scrolling_table::Grid;
 use super::{Board, tolerance_cells};
 use crate::experiments::tolerance::{Cell, Strength, classes, protocols, row};
 use crate::tui::input::action::Arrow;
-use crate::tui::widgets::paragraphs::{Prose, split_top};
+use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum number of rows below the table, for the details of the selected cell.
@@ -17,8 +21,9 @@ const DETAIL_ROWS: u16 = 9;
 /// The table of which protocols tolerate which failure classes.
 #[derive(Debug, Default)]
 pub struct Table {
-    row: usize,
-    column: usize,
+    selected_row: usize,
+    selected_column: usize,
+    /// Whether the table shows one fault, or more than each protocol is designed for.
     strength: Strength,
     /// The board that was open before the table, to which Esc returns.
     pub(in crate::tui) opener: Option<Board>,
@@ -38,19 +43,26 @@ impl Table {
     /// Records the board that opened the table. If it is the taxonomy, takes over its selection.
     pub(in crate::tui) fn open_from(&mut self, opener: Option<Board>) {
         if let Some(Board::Taxonomy(taxonomy)) = &opener {
-            let protocol = taxonomy.selected_cell().map(|cell| cell.protocol.as_str());
-            self.row = protocols().position(|it| Some(it.name) == protocol).unwrap_or(self.row);
-            (self.column, self.strength) = (taxonomy.column(), Strength::OneFault);
+            if let Some(cell) = taxonomy.selected_cell()
+                && let Some(row) = protocols().position(|entry| entry.name == cell.protocol)
+            {
+                self.selected_row = row;
+            }
+            self.selected_column = taxonomy.column();
+            // The taxonomy shows only the results for one fault, so its selection refers to those.
+            self.strength = Strength::OneFault;
         }
         self.opener = opener;
     }
 
     pub(super) fn move_selection(&mut self, direction: Arrow) {
         match direction {
-            Arrow::Up => self.row = self.row.saturating_sub(1),
-            Arrow::Down => self.row = (self.row + 1).min(protocols().count() - 1),
-            Arrow::Left => self.column = self.column.saturating_sub(1),
-            Arrow::Right => self.column = (self.column + 1).min(classes().count() - 1),
+            Arrow::Up => self.selected_row = self.selected_row.saturating_sub(1),
+            Arrow::Down => self.selected_row = (self.selected_row + 1).min(protocols().count() - 1),
+            Arrow::Left => self.selected_column = self.selected_column.saturating_sub(1),
+            Arrow::Right => {
+                self.selected_column = (self.selected_column + 1).min(classes().count() - 1);
+            }
         }
     }
 
@@ -67,26 +79,28 @@ impl Table {
     }
 
     pub(super) fn selected_cell(&self) -> Option<&'static Cell> {
-        row(protocols().nth(self.row)?.name, self.strength).nth(self.column)
+        row(protocols().nth(self.selected_row)?.name, self.strength).nth(self.selected_column)
     }
 
     /// Draws the table, and the details of the selected cell.
     pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let title = format!("Tolerance table: {}", self.strength.title());
         let area = super::draw_title(theme, &title, "each cell shows its worst run", area, buf);
+
         let names: Vec<&str> = protocols().map(|entry| entry.name).collect();
         let grid = Grid {
-            selected_row: Some(self.row),
-            selected_column: self.column,
+            selected_row: Some(self.selected_row),
+            selected_column: self.selected_column,
             ..tolerance_cells::grid(&names, self.strength, area.width)
         };
-        let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
-        let (top, below) = split_top(area, rows);
-        grid.draw(theme, top, buf);
+        let (grid_area, below) = grid.split(area, DETAIL_ROWS);
+        grid.draw(theme, grid_area, buf);
+
         let Some(cell) = self.selected_cell() else { return };
         let mut prose = Prose::new(theme, area.width);
-        let head = format!("{}: {}", tolerance_cells::title(cell), cell.verdict.word());
-        prose.add_paragraph(0, StyleRole::Title, &head);
+        let heading = format!("{}: {}", tolerance_cells::title(cell), cell.verdict.word());
+        // Each number is a rank. If space is short, the highest ranks are left out.
+        prose.add_paragraph(0, StyleRole::Title, &heading);
         tolerance_cells::describe(cell, &mut prose);
         prose.add_blank_row(5);
         prose.add_paragraph(2, StyleRole::Muted, &tolerance_cells::legend(self.strength));

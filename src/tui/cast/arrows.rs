@@ -1,91 +1,107 @@
-//! The messages of the latest moves, as the arrows of a stage.
+//! Turns the newest messages of a lesson's scene into `Packet`s, which `widgets::stage` draws as
+//! arrows between *cards*, the boxes that show nodes and clients.
+//!
+//! Each message is a `Row` of the scene, and becomes one packet for each receiver. Senders and
+//! receivers are indices into the scene's actors. Arrows between the same two cards run side by
+//! side, each in its own *lane*.
 
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lessons::course::picture::{Row, Scene, Trouble};
-use crate::tui::widgets::stage::{Fate, Ink, LIE_MARK, Loss, Packet};
+use crate::lessons::course::picture::{Actor, Row, Scene, Trouble};
+use crate::tui::views::message_chart;
+use crate::tui::widgets::stage::{Colours, Delivery, FORGED_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
-pub(super) const fn loss(point: DropPoint) -> Loss {
-    match point {
-        DropPoint::Sender => Loss::AtSender,
-        DropPoint::Link => Loss::OnTheWay,
-        DropPoint::Receiver => Loss::AtReceiver,
-    }
-}
-
-/// Lists the wordings of a message, longest first.
-fn labels(scene: &Scene, row: &Row) -> Vec<String> {
-    let details = Some(&row.details).filter(|_| scene.shows_epochs);
-    let extras = details.into_iter().chain([&row.remark]).filter(|it| !it.is_empty());
-    let longer = extras.map(|it| format!("{}, {it}", row.label));
-    let all = longer.chain([row.label.clone()]).chain(row.short.clone());
-    all.map(|it| marked(row, &it)).collect()
-}
-
-/// Marks the label of a forged message, since colour alone must not tell a lie.
-fn marked(row: &Row, label: &str) -> String {
-    match row.trouble {
-        Some(Trouble::Forged) => format!("{LIE_MARK} {label}"),
-        _ => label.to_owned(),
-    }
-}
-
-const fn ink(trouble: Option<Trouble>) -> Ink {
-    let (line, label) = match trouble {
-        Some(Trouble::Forged) => (StyleRole::Active, StyleRole::Active),
-        Some(Trouble::Failing) => (StyleRole::Failure, StyleRole::Failure),
-        None => (StyleRole::Muted, StyleRole::Title),
-    };
-    Ink { line, label }
-}
-
-/// Lists the rows that have one of these arrows.
-pub(super) fn drawn<'a>(scene: &'a Scene, packets: &'a [Packet]) -> impl Iterator<Item = &'a Row> {
-    let is_drawn = |row: &&Row| {
-        packets.iter().any(|it| it.from == row.from && it.labels.contains(&marked(row, &row.label)))
-    };
-    scene.rows.iter().flatten().filter(is_drawn)
-}
-
-/// Lists the latest messages, of which the newest has covered `percent` of its way. Only the last
-/// `lanes` between two cards fit, and a repeated message is drawn once.
+/// Lists the new messages, of which the newest has travelled `percent` of its way. Only the last
+/// `lanes` messages between two cards fit, and a repeated message is drawn once.
 pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> {
-    let rows: Vec<_> = scene.rows.iter().flatten().filter(|it| it.is_new).collect();
+    let rows: Vec<&Row> = scene.rows.iter().flatten().filter(|row| row.is_new).collect();
     let mut packets: Vec<Packet> = Vec::new();
     for (index, row) in rows.iter().enumerate() {
-        let progress = if index + 1 == rows.len() { f32::from(percent) / 100.0 } else { 1.0 };
-        for &(to, lost) in row.to.iter().filter(|(to, _)| *to != row.from) {
-            let sides = scene.actors[row.from].side.zip(scene.actors[to].side);
-            let fate = match lost {
-                None => Fate::Arrives,
-                Some(_) if sides.is_some_and(|(one, other)| one != other) => {
-                    Fate::Dies(Loss::AtWall)
-                }
-                Some(point) => Fate::Dies(loss(point)),
-            };
-            let labels = labels(scene, row);
-            packets.retain(|it| {
-                (it.from, it.to) != (row.from, to) || !it.labels.contains(&marked(row, &row.label))
-            });
-            let is_beside =
-                |it: &Packet| [(row.from, to), (to, row.from)].contains(&(it.from, it.to));
-            if packets.iter().filter(|it| is_beside(it)).count() >= lanes
-                && let Some(oldest) = packets.iter().position(is_beside)
-            {
-                packets.remove(oldest);
+        let is_newest = index + 1 == rows.len();
+        let progress = if is_newest { f32::from(percent) / 100.0 } else { 1.0 };
+        for &(to, lost_at) in &row.to {
+            if to == row.from {
+                continue;
             }
+            // If this message repeats an earlier one, replace the earlier arrow.
+            packets.retain(|earlier| !(earlier.to == to && shows(earlier, row)));
+            free_a_lane(&mut packets, row.from, to, lanes);
             packets.push(Packet {
                 from: row.from,
                 to,
-                labels,
+                labels: labels(scene, row),
                 names: Vec::new(),
                 mark: '●',
-                ink: ink(row.trouble),
-                fate,
+                colours: colours(row.trouble),
+                fate: outcome(&scene.actors[row.from], &scene.actors[to], lost_at),
                 progress,
+                // A message that has finished its way is drawn as a complete arrow.
                 is_whole: progress >= 1.0,
             });
         }
     }
     packets
+}
+
+/// Lists the scene's messages that one of these packets shows.
+pub(super) fn drawn_messages<'a>(
+    scene: &'a Scene,
+    packets: &'a [Packet],
+) -> impl Iterator<Item = &'a Row> {
+    scene.rows.iter().flatten().filter(|row| packets.iter().any(|packet| shows(packet, row)))
+}
+
+/// Returns whether a packet has a message's sender and label.
+fn shows(packet: &Packet, row: &Row) -> bool {
+    packet.from == row.from && packet.labels.contains(&marked(row, &row.label))
+}
+
+/// Removes the oldest packet between two cards if all the lanes between them are taken.
+fn free_a_lane(packets: &mut Vec<Packet>, one: usize, other: usize, lanes: usize) {
+    let taken = packets.iter().filter(|packet| packet.connects(one, other)).count();
+    if taken >= lanes
+        && let Some(oldest) = packets.iter().position(|packet| packet.connects(one, other))
+    {
+        packets.remove(oldest);
+    }
+}
+
+/// Returns where a message ends. One that is lost across a partition ends at the partition's wall.
+fn outcome(sender: &Actor, receiver: &Actor, lost_at: Option<DropPoint>) -> Delivery {
+    let Some(point) = lost_at else { return Delivery::Delivered };
+    match (sender.side, receiver.side) {
+        (Some(one), Some(other)) if one != other => Delivery::Lost(Loss::AtWall),
+        _ => Delivery::Lost(message_chart::loss(point)),
+    }
+}
+
+/// Lists the wordings of a message, longest first.
+fn labels(scene: &Scene, row: &Row) -> Vec<String> {
+    let mut labels = Vec::new();
+    if scene.shows_epochs && !row.details.is_empty() {
+        labels.push(format!("{}, {}", row.label, row.details));
+    }
+    if !row.remark.is_empty() {
+        labels.push(format!("{}, {}", row.label, row.remark));
+    }
+    labels.push(row.label.clone());
+    labels.extend(row.short.clone());
+    labels.iter().map(|label| marked(row, label)).collect()
+}
+
+/// Marks the label of a forged message, so that it can be recognised without colour.
+fn marked(row: &Row, label: &str) -> String {
+    match row.trouble {
+        Some(Trouble::Forged) => format!("{FORGED_MARK} {label}"),
+        _ => label.to_owned(),
+    }
+}
+
+/// Returns the colours of a message. `Active` is the colour of an active fault.
+const fn colours(trouble: Option<Trouble>) -> Colours {
+    match trouble {
+        Some(Trouble::Forged) => Colours { line: StyleRole::Active, label: StyleRole::Active },
+        Some(Trouble::Failing) => Colours { line: StyleRole::Failure, label: StyleRole::Failure },
+        None => Colours { line: StyleRole::Muted, label: StyleRole::Title },
+    }
 }

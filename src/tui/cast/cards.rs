@@ -1,35 +1,42 @@
-//! Reads a cast into a `stage`: a card for each actor, and the latest messages as arrows.
+//! Draws each of a scene's actors as a *card*: a box with its name and role in the top border, and
+//! one labelled value on each line. The newest messages are arrows between the cards.
+//!
+//! This file decides the cards' contents and sizes, `seating` decides their places, and
+//! `widgets::stage` draws them. A *mark* is a lesson's label on a group of nodes, such as a quorum.
+//!
+//! An *actor* is a node or a client, and its *seat* is the column and row that the lesson gives it,
+//! if any. An *anchor* records where an item was drawn, so that the lesson's text can highlight it.
 
-use ratatui::layout::{Constraint, Rect, Size};
+use ratatui::layout::{Rect, Size};
 
-use super::{Painter, arrows, drawn_value, value_width, width, zones};
-use crate::lessons::course::picture::{Actor, Line, Mark, Scene, state_word};
+use super::seating::{self, Arrangement};
+use super::{
+    Painter, arrows, drawn_value, has_seats, is_graphic, is_seated_in_one_row, value_width, width,
+    zones,
+};
+use crate::lessons::course::picture::{Actor, Line, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
-use crate::tui::widgets::stage::{
-    Card, CardPlaces, Fence, FenceKind, Packet, Seat, Seating, Stage,
-};
+use crate::tui::widgets::stage::{Card, CardPlaces, Drawing, Fence, FenceKind, Packet, Stage};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The columns that a message needs between two cards, and the most that it gets.
-const ARROWS: (u16, u16) = (12, 40);
-/// The rows between the top and the bottom of a ring, besides a card's: at least, and at most.
-const RING_ROWS: (u16, u16) = (2, 10);
-/// The least width of the lines of a large card.
-const LARGE_ROOM: u16 = 18;
-/// The rows that large cards must leave for the arrows between the top and the bottom.
-const LARGE_BAND: u16 = 6;
-/// The columns that they must leave between neighbours.
-const LARGE_GAP: u16 = 18;
-/// The look of the first mark, and of the second. It differs without colour too.
-const MARKS: [(BorderStyle, StyleRole); 2] =
+/// The least width of the lines of a tall or large card.
+const LARGE_INNER_WIDTH: u16 = 18;
+/// The columns between two texts in a card's bottom border.
+const FOOTER_GAP: u16 = 3;
+/// The border of the first mark, and of the second. They differ without colour too.
+const MARK_BORDERS: [(BorderStyle, StyleRole); 2] =
     [(BorderStyle::Round, StyleRole::Accent), (BorderStyle::Thick, StyleRole::Title)];
+/// The most messages that are drawn side by side between two cards, if they are the only two.
+const PAIR_LANES_MAX: u16 = 4;
+/// The same, if there are more cards.
+const LANES_MAX: u16 = 2;
 
-/// How much room the cards take. The first that fits is used.
+/// How much room the cards take, from most to least. The first form that fits is used.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Form {
+pub(super) enum Form {
     /// For a single row of cards, with rows to spare.
     Tall,
     /// With blank rows around the lines.
@@ -37,345 +44,360 @@ enum Form {
     Usual,
     /// Without room kept for longer values.
     Tight,
-    /// Also without the values from before the latest moves.
+    /// Also without the previous value of a line that has just changed.
     Narrow,
 }
 
-/// The cards of a scene. They are as large as those at the end of the motion, so that none moves.
+/// The cards of a scene. They are as large as in the animation's last frame, so that none moves.
 #[derive(Clone, Copy)]
-struct Cards<'a> {
-    scene: &'a Scene,
-    last: &'a Scene,
-    form: Form,
+pub(super) struct Cards<'a> {
+    pub scene: &'a Scene,
+    pub last_scene: &'a Scene,
+    pub form: Form,
 }
 
-fn is_node(actor: &Actor) -> bool {
-    actor.node().is_some()
+/// Draws the cards and their messages, and returns the number of rows used.
+pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
+    let scene = painter.scene;
+    let Arrangement { cards, mut stage, seating, rows_below } = seating::arrange(painter, area);
+    // Each message between two cards takes a *lane*. A lone pair of cards has a lane for each row
+    // between their top and bottom borders.
+    let lanes = match &stage.cards[..] {
+        [first, _] => (first.size.height - 2).min(PAIR_LANES_MAX),
+        _ => LANES_MAX,
+    };
+    stage.packets = arrows::packets(scene, painter.percent, lanes.into());
+    let drawing = stage.draw(&seating, painter.canvas);
+
+    // Report an overflow if the cards did not fit, or did not fit on the lesson's own seats.
+    let ignores_seats = has_seats(scene) && !seating.is_grid;
+    painter.anchors.overflows |= !seating.fits() || ignores_seats;
+    for (index, places) in drawing.cards.iter().enumerate() {
+        anchor_card(painter, cards, index, places);
+    }
+    record_messages(painter, &stage.packets, &drawing);
+
+    zones::draw(painter, &drawing.cards);
+    seating.height() + rows_below
 }
 
-/// Returns the role, if it goes beside the name. Alone, it would leave an empty card.
-fn role(actor: &Actor) -> Option<&Line> {
-    actor.lines.iter().find(|it| it.id == "role").filter(|_| actor.lines.len() > 1)
+/// Records where the parts of an actor's card are.
+fn anchor_card(painter: &mut Painter<'_, '_>, cards: Cards<'_>, index: usize, places: &CardPlaces) {
+    let actor = &cards.scene.actors[index];
+    painter.add_anchor(actor.id.clone(), places.name);
+    painter.add_anchor(format!("{}.state", actor.id), places.fault);
+
+    if let Some(role) = title_role(actor) {
+        // The previous role may come before the current one.
+        let role_width = width(&role.value()).min(places.role.width);
+        let place = Rect { x: places.role.right() - role_width, width: role_width, ..places.role };
+        painter.add_anchor(format!("{}.role", actor.id), place);
+    }
+
+    let marks = cards.scene.marks.iter().filter(|mark| mark.nodes.contains(&index));
+    for (mark, place) in marks.zip(&places.tags) {
+        painter.add_anchor(mark.label.clone(), *place);
+    }
+
+    for (line_index, line) in body_lines(actor).enumerate() {
+        let Some(&row) = places.lines.get(cards.row_of_line(line_index)) else { continue };
+        // Anchor a graphic value, such as a bar, at its label: a highlight would invert its shapes.
+        let place = if is_graphic(line) && !line.label.is_empty() {
+            Rect { width: width(&line.label), ..row }
+        } else {
+            let x = row.x + value_indent(actor, line) + width(&cards.previous_value(line));
+            Rect { x, width: spans::width(&drawn_value(line)) as u16, ..row }
+        };
+        painter.add_anchor(format!("{}.{}", actor.id, line.id), place);
+    }
 }
 
-fn body(actor: &Actor) -> impl Iterator<Item = &Line> {
-    actor.lines.iter().filter(|it| role(actor) != Some(it))
-}
+/// Records which messages were drawn, whether any lacks its label, and where the labels are.
+fn record_messages(painter: &mut Painter<'_, '_>, packets: &[Packet], drawing: &Drawing) {
+    let scene = painter.scene;
+    for row in arrows::drawn_messages(scene, packets) {
+        // Record the lesson's words that selected this message, to show that they had an effect.
+        painter.anchors.drawn_words.extend_from_slice(&row.chosen_by);
+    }
 
-fn indent(actor: &Actor, line: &Line) -> u16 {
-    let labels = actor.lines.iter().filter(|it| !it.label.is_empty());
-    let widest =
-        labels.map(|it| width(&it.label) + 1 + u16::from(actor.seat.is_some())).max().unwrap_or(0);
-    if line.label.is_empty() { 0 } else { widest }
-}
+    for &index in &drawing.unlabelled {
+        let Packet { from, to, .. } = packets[index];
+        // A missing label does not count if either end is a client that shows its result, because
+        // that card already says what the message is.
+        if !has_result(&scene.actors[from]) && !has_result(&scene.actors[to]) {
+            painter.anchors.has_hidden_message = true;
+        }
+    }
 
-fn state_note(actor: &Actor) -> Option<&'static str> {
-    match (actor.state, actor.was) {
-        (ProcessState::Up, Some(ProcessState::Down)) => Some("restarted"),
-        (ProcessState::Up, was) => was.map(|_| "resumed"),
-        (state, _) => Some(state_word(state)),
+    // The text points at an arrow's label, and not at its head, which is one cell wide.
+    for &(index, place) in drawing.packet_places.iter().filter(|(_, place)| place.width > 1) {
+        let Packet { from, to, .. } = packets[index];
+        let mut rows = scene.rows.iter().flatten();
+        let message =
+            rows.find(|row| row.from == from && row.to.iter().any(|(receiver, _)| *receiver == to));
+        if let Some(id) = message.and_then(|row| row.part.clone()) {
+            painter.add_anchor(id, place);
+        }
     }
 }
 
 impl<'a> Cards<'a> {
-    fn past(self, line: &Line) -> String {
-        let before = line.before.as_ref().filter(|_| self.form != Form::Narrow);
-        before.map(|it| format!("{it} → ")).unwrap_or_default()
-    }
-
-    /// Returns the width that a card needs inside its walls.
-    fn room(self, actor: &Actor) -> u16 {
-        let is_tight = self.form >= Form::Tight && actor.seat.is_some();
-        let whole = |line: &Line| {
-            let value = spans::width(&drawn_value(line)) as u16;
-
-            (width(&self.past(line)) + value).max(if is_tight { 0 } else { value_width(line) })
-        };
-        let lines = body(actor).map(|line| indent(actor, line) + whole(line));
-        let title = width(&actor.name) + role(actor).map_or(0, |it| 1 + whole(it));
-        let has = |mark: &Mark| mark.nodes.iter().any(|it| self.last.actors[*it].id == actor.id);
-        let tags = self
-            .last
-            .marks
-            .iter()
-            .filter(|it| is_node(actor) && (!is_tight || has(it)))
-            .map(|it| width(&it.label) + 3);
-        let state = state_note(actor).map_or(0, |it| width(it) + 3);
-        let foot = (tags.sum::<u16>() + state).saturating_sub(3);
-        let least = if self.form <= Form::Large { LARGE_ROOM } else { width("paused") };
-        lines.chain([title, foot, least]).max().unwrap_or(0)
-    }
-
-    /// Lists an actor as it is now and at the end, with the nodes whose cards have the same size.
-    fn alike(self, actor: &'a Actor) -> impl Iterator<Item = &'a Actor> {
-        let is_peer = |it: &Actor| is_node(it) && !it.lines.is_empty();
-        let all = self.last.actors.iter().chain(&self.scene.actors);
-        all.filter(move |it| it.id == actor.id || is_peer(it) && is_peer(actor))
-    }
-
-    /// Returns the width of a card's lines while nothing about it has changed.
-    fn usual_room(self, actor: &'a Actor) -> u16 {
-        let plain = |it: &Actor| {
-            let lines = it.lines.iter().map(|line| Line { before: None, ..line.clone() });
-            self.room(&Actor {
-                name: it.name.clone(),
-                seat: it.seat,
-                ..Actor::new(&it.id, lines.collect())
-            })
-        };
-        self.alike(actor).map(plain).max().unwrap_or(0)
-    }
-
-    fn size(self, actor: &'a Actor) -> Size {
-        let count = |it: &Actor| body(it).count();
-        // Between two cards, each message has a row of its own.
-        let lines = if self.scene.rows.is_some() && self.scene.actors.len() == 2 {
-            self.last.actors.iter().map(count).fold(2, usize::max)
-        } else {
-            self.alike(actor).map(count).fold(1, usize::max)
-        };
-        let rows = self.row_of(lines - 1) + 1 + self.row_of(0);
-        // On a ring, cards of different widths would not line up.
-        let grown = self.alike(actor).filter(|it| it.seat.is_none() || it.id == actor.id);
-        let room = grown.map(|it| self.room(it)).fold(self.usual_room(actor), u16::max);
-        Card::size_for(room, rows as u16)
-    }
-
-    fn is_one_row(self) -> bool {
-        self.scene.actors.iter().all(|it| it.seat.is_some_and(|(_, row)| row == 0))
-    }
-
-    /// Returns the row of a card that has the line with this index.
-    fn row_of(self, index: usize) -> usize {
-        match self.form {
-            Form::Tall => 3 * index + 2,
-            Form::Large if self.is_one_row() => 2 * index + 1,
-            Form::Large => index + 1,
-            _ => index,
+    /// Returns a stage with these cards and the walls of any partition, but no messages.
+    pub fn stage(self) -> Stage {
+        let actors = &self.scene.actors;
+        let cards = (0..actors.len()).map(|index| self.card(index)).collect();
+        let mut stage = Stage { cards, fences: partition_walls(self.scene), ..Stage::default() };
+        if actors.iter().any(is_node) {
+            stage.outsiders = (0..actors.len()).filter(|index| !is_node(&actors[*index])).collect();
         }
+        stage
     }
 
-    fn line(self, actor: &Actor, line: &Line) -> Spans {
-        // A crashed node has no such part, and a follower may have no lease.
-        let label = if line.value().is_empty() { "" } else { &line.label };
-        let label = format!("{label:0$}", usize::from(indent(actor, line)));
-        [vec![(StyleRole::Muted, label + &self.past(line))], drawn_value(line)].concat()
-    }
-
-    fn card(self, index: usize, actor: &'a Actor) -> Card {
+    fn card(self, index: usize) -> Card {
+        let actor = &self.scene.actors[index];
         let mut card = Card::new(actor.name.clone(), self.size(actor));
-        for (index, line) in body(actor).enumerate() {
-            card.lines.resize(self.row_of(index), Vec::new());
-            card.lines.push(self.line(actor, line));
+        for (line_index, line) in body_lines(actor).enumerate() {
+            card.lines.resize(self.row_of_line(line_index), Vec::new());
+            card.lines.push(self.line_text(actor, line));
         }
-        if let Some(role) = role(actor).filter(|it| !it.value().is_empty()) {
-            let ink = drawn_value(role).first().map_or(StyleRole::Text, |it| it.0);
-            card.role = (ink, vec![self.past(role) + &role.value(), role.value()]);
+
+        if let Some(role) = title_role(actor)
+            && !role.value().is_empty()
+        {
+            let style = drawn_value(role).first().map_or(StyleRole::Text, |(style, _)| *style);
+            card.role = (style, vec![self.previous_value(role) + &role.value(), role.value()]);
         }
-        for (mark, look) in self.scene.marks.iter().zip(MARKS.into_iter().cycle()) {
+
+        let mark_borders = MARK_BORDERS.into_iter().cycle();
+        for (mark, (border, style)) in self.scene.marks.iter().zip(mark_borders) {
             if mark.nodes.contains(&index) {
-                // With both marks, it has the line of one and the colour of the other.
-                card.border = (look.0, card.tags.first().map_or(look.1, |it| it.0));
-                card.tags.push((look.1, mark.label.clone()));
+                // With two marks, the border has the line of one and the colour of the other.
+                let first_style = card.tags.first().map_or(style, |(first, _)| *first);
+                card.border = (border, first_style);
+                card.tags.push((style, mark.label.clone()));
             }
         }
-        card.fault.extend(state_note(actor).map(str::to_owned));
+
+        if let Some(note) = state_note(actor) {
+            card.fault.push(note.to_owned());
+        }
         if actor.state != ProcessState::Up {
             card.border = (BorderStyle::Dashed, StyleRole::Down);
         }
         card
     }
 
-    fn stage(self) -> Stage {
-        let actors = &self.scene.actors;
-        let has_nodes = actors.iter().any(is_node);
-        let outsiders = (0..actors.len()).filter(|it| has_nodes && !is_node(&actors[*it]));
-        let cards = actors.iter().enumerate().map(|(index, it)| self.card(index, it)).collect();
-        Stage {
-            cards,
-            outsiders: outsiders.collect(),
-            fences: walls(self.scene),
-            ..Stage::default()
+    /// Returns a line as it is drawn: `term  1 → 2`.
+    fn line_text(self, actor: &Actor, line: &Line) -> Spans {
+        // A value can be missing: a crashed node has none, and a follower may have no lease.
+        let label = if line.value().is_empty() { "" } else { &line.label };
+        let indent = usize::from(value_indent(actor, line));
+        let prefix = format!("{label:indent$}{}", self.previous_value(line));
+
+        let mut text = vec![(StyleRole::Muted, prefix)];
+        text.extend(drawn_value(line));
+        text
+    }
+
+    /// Returns what precedes a value that has just changed, such as `1 → `. It may be empty.
+    fn previous_value(self, line: &Line) -> String {
+        match &line.before {
+            Some(before) if self.form != Form::Narrow => format!("{before} → "),
+            _ => String::new(),
         }
     }
 
-    /// Seats the cards where the lesson wants them.
-    fn grid(self, stage: &Stage, area: Rect) -> Option<Seating> {
-        let seat = |actor: &'a Actor| {
-            let ((column, row), size) = (actor.seat?, Card::size_for(self.usual_room(actor), 0));
-            Some(Seat { column, row, width: size.width })
-        };
-        let seats: Vec<Seat> = self.scene.actors.iter().map(seat).collect::<Option<_>>()?;
-        let tallest = stage.cards.iter().map(|it| it.size.height).max()?;
-        let is_high = match self.form {
-            Form::Tall => self.is_one_row() && self.scene.rows.is_some(),
-            _ => self.is_one_row() || area.height >= 2 * tallest + LARGE_BAND,
-        };
-        let has_room = |it: &Seating| is_high && it.least_gap() >= LARGE_GAP;
-        stage.grid(&seats, area).filter(|it| self.form > Form::Large || has_room(it))
+    /// Returns the row inside a card that shows the line with this index. The larger forms put
+    /// blank rows (`.`) around the lines:
+    ///
+    /// ```text
+    /// Tall                 . . 0 . . 1 . .
+    /// Large, in one row    . 0 . 1 .
+    /// Large                . 0 1 .
+    /// the others           0 1
+    /// ```
+    fn row_of_line(self, index: usize) -> usize {
+        match self.form {
+            Form::Tall => 3 * index + 2,
+            Form::Large if is_seated_in_one_row(self.scene) => 2 * index + 1,
+            Form::Large => index + 1,
+            Form::Usual | Form::Tight | Form::Narrow => index,
+        }
     }
 
-    /// Seats the cards on a ring that is no larger than they need, if one fits.
-    fn ring(self, stage: &Stage, area: Rect, is_roomy: bool) -> Option<Seating> {
-        let sizes = || stage.cards.iter().map(|card| card.size);
-        let (widest, tallest) =
-            sizes().map(|it| it.width).max().zip(sizes().map(|it| it.height).max())?;
-        let has_messages = self.scene.rows.is_some();
-        // The outsiders share one seat.
-        let seats = (stage.cards.len() - stage.outsiders.len().saturating_sub(1)) as u16;
-        let on_left: u16 = stage.outsiders.iter().map(|it| stage.cards[*it].size.height).sum();
-        let between = if is_roomy || has_messages { RING_ROWS.1 } else { RING_ROWS.0 };
-        let height = match seats {
-            ..=2 => tallest,
-            3 => 2 * tallest + between,
-            _ => 2 * tallest + (tallest + 2).max(between),
+    /// Returns the size of an actor's card, with its border.
+    fn size(self, actor: &'a Actor) -> Size {
+        let is_pair_with_messages = self.scene.rows.is_some() && self.scene.actors.len() == 2;
+        let line_count = if is_pair_with_messages {
+            // Between two cards, each message has a row of its own.
+            self.last_scene.actors.iter().map(body_line_count).fold(2, usize::max)
+        } else {
+            self.same_sized(actor).map(body_line_count).fold(1, usize::max)
         };
-        let gap = if has_messages { ARROWS.1 } else { ARROWS.0 };
-        let columns = if seats > 4 { seats / 2 + 1 } else { seats.min(2) + u16::from(seats == 4) };
-        let width = (columns * (widest + gap) - gap).min(area.width);
-        let has_room =
-            !has_messages || width >= sizes().take(2).map(|it| it.width).sum::<u16>() + ARROWS.0;
-        let area = Rect { height: height.max(on_left).min(area.height), ..area };
-        stage.ring(area.centered_horizontally(Constraint::Length(width))).filter(|_| has_room)
+        let padding_below = self.row_of_line(0);
+        let inner_height = self.row_of_line(line_count - 1) + 1 + padding_below;
+
+        // On a ring, cards of different widths would not line up, so all nodes take the widest. A
+        // card with a seat widens alone when its value changes or its node stops.
+        let inner_width = self
+            .same_sized(actor)
+            .filter(|other| other.seat.is_none() || other.id == actor.id)
+            .map(|other| self.inner_width(other))
+            .fold(self.usual_inner_width(actor), u16::max);
+        Card::size_for(inner_width, inner_height as u16)
     }
 
-    /// Returns whether the cards fit in one row, with room for messages between neighbours.
-    fn fit_in_row(self, stage: &Stage, area: Rect) -> bool {
-        let gap = if self.scene.rows.is_some() { ARROWS.0 } else { 1 };
-        stage.cards.iter().map(|card| card.size.width + gap).sum::<u16>() <= area.width + gap
+    /// Lists the actors that determine a card's size: the actor itself and, if it is a node with
+    /// values, all other such nodes. Each is listed as it is in the last frame and as it is now.
+    fn same_sized(self, actor: &'a Actor) -> impl Iterator<Item = &'a Actor> {
+        let actors = self.last_scene.actors.iter().chain(&self.scene.actors);
+        actors.filter(move |other| {
+            other.id == actor.id || (is_node_with_values(other) && is_node_with_values(actor))
+        })
     }
+
+    /// Returns the width of a card's lines while the actor is running and no value has changed.
+    pub fn usual_inner_width(self, actor: &'a Actor) -> u16 {
+        self.same_sized(actor).map(|other| self.inner_width(&unchanged(other))).max().unwrap_or(0)
+    }
+
+    /// Returns the width that a card needs inside its border.
+    fn inner_width(self, actor: &Actor) -> u16 {
+        let mut title_width = width(&actor.name);
+        if let Some(role) = title_role(actor) {
+            title_width += 1 + self.value_columns(actor, role);
+        }
+        let least = if self.form <= Form::Large { LARGE_INNER_WIDTH } else { width("paused") };
+
+        body_lines(actor)
+            .map(|line| value_indent(actor, line) + self.value_columns(actor, line))
+            .chain([title_width, self.footer_width(actor)])
+            .fold(least, u16::max)
+    }
+
+    /// Returns the columns for a line's value, with its previous value if that is shown.
+    fn value_columns(self, actor: &Actor, line: &Line) -> u16 {
+        let needed = width(&self.previous_value(line)) + spans::width(&drawn_value(line)) as u16;
+        if self.is_tight(actor) { needed } else { needed.max(value_width(line)) }
+    }
+
+    /// Returns the columns for the marks and the state in a card's bottom border. A node keeps room
+    /// for marks that it does not have, unless its card is tight.
+    fn footer_width(self, actor: &Actor) -> u16 {
+        let last_actors = &self.last_scene.actors;
+        let mut total = state_note(actor).map_or(0, |note| width(note) + FOOTER_GAP);
+        for mark in &self.last_scene.marks {
+            let has_mark = mark.nodes.iter().any(|node| last_actors[*node].id == actor.id);
+            if is_node(actor) && (has_mark || !self.is_tight(actor)) {
+                total += width(&mark.label) + FOOTER_GAP;
+            }
+        }
+        total.saturating_sub(FOOTER_GAP)
+    }
+
+    /// Returns whether a card gives up the room kept for longer values. Only a card with a seat
+    /// does.
+    fn is_tight(self, actor: &Actor) -> bool {
+        self.form >= Form::Tight && actor.seat.is_some()
+    }
+}
+
+pub(super) fn is_node(actor: &Actor) -> bool {
+    actor.node().is_some()
+}
+
+fn is_node_with_values(actor: &Actor) -> bool {
+    is_node(actor) && !actor.lines.is_empty()
+}
+
+fn has_result(actor: &Actor) -> bool {
+    actor.lines.iter().any(|line| line.id == "result")
+}
+
+/// Returns a copy of an actor that is running, and has no previous values.
+fn unchanged(actor: &Actor) -> Actor {
+    let lines = actor.lines.iter().map(|line| Line { before: None, ..line.clone() }).collect();
+    Actor { name: actor.name.clone(), seat: actor.seat, ..Actor::new(&actor.id, lines) }
+}
+
+/// Returns the role, if it goes beside the name. If it is the only line, it stays in the body,
+/// which would otherwise be empty.
+fn title_role(actor: &Actor) -> Option<&Line> {
+    if actor.lines.len() <= 1 {
+        return None;
+    }
+    actor.lines.iter().find(|line| line.id == "role")
+}
+
+fn body_lines(actor: &Actor) -> impl Iterator<Item = &Line> {
+    actor.lines.iter().filter(|line| title_role(actor) != Some(line))
+}
+
+fn body_line_count(actor: &Actor) -> usize {
+    body_lines(actor).count()
+}
+
+/// Returns the column at which a line's value begins. All labelled values of a card line up.
+fn value_indent(actor: &Actor, line: &Line) -> u16 {
+    if line.label.is_empty() {
+        return 0;
+    }
+    let widest_label = actor.lines.iter().map(|other| width(&other.label)).max().unwrap_or(0);
+    let gap = if actor.seat.is_some() { 2 } else { 1 };
+    widest_label + gap
+}
+
+/// Returns the word for an actor that is not running, or has just started to run again.
+fn state_note(actor: &Actor) -> Option<&'static str> {
+    if actor.state != ProcessState::Up {
+        return Some(state_word(actor.state));
+    }
+    let previous_state = actor.was?;
+    match previous_state {
+        ProcessState::Down => Some("restarted"),
+        _ => Some("resumed"),
+    }
+}
+
+/// Returns a wall around each side of a partition but the largest.
+fn partition_walls(scene: &Scene) -> Vec<Fence> {
+    // A side is identified by the index of its first actor.
+    let mut sides: Vec<Vec<usize>> = vec![Vec::new(); scene.actors.len()];
+    for (index, actor) in scene.actors.iter().enumerate() {
+        if let Some(side) = partition_side(scene, actor)
+            && let Some(members) = sides.get_mut(side)
+        {
+            members.push(index);
+        }
+    }
+    sides.retain(|members| !members.is_empty());
+    if let Some(largest) = (0..sides.len()).max_by_key(|side| sides[*side].len()) {
+        sides.remove(largest);
+    }
+
+    sides.into_iter().map(|members| partition_wall(scene, members)).collect()
+}
+
+fn partition_wall(scene: &Scene, members: Vec<usize>) -> Fence {
+    let labels = match &scene.wall {
+        Some(name) => vec![name.clone(), "╳".to_owned()],
+        None => vec!["╳".to_owned()],
+    };
+    Fence { kind: FenceKind::Wall, members, labels, gates: Vec::new() }
 }
 
 /// Returns the side of a partition that an actor is drawn on. A client with a seat is on that of the
 /// nearest node, although no partition separates it from the others.
-fn side(scene: &Scene, actor: &Actor) -> Option<usize> {
-    actor.side.or_else(|| {
-        let (column, row) = actor.seat?;
-        let nodes = scene.actors.iter().filter_map(|it| it.side.zip(it.seat));
-        let distance = |(x, y): (u16, u16)| (x.abs_diff(column) + y.abs_diff(row), y.abs_diff(row));
-        Some(nodes.min_by_key(|it| distance(it.1))?.0)
-    })
-}
-
-/// Returns a wall around each side of a partition but the largest.
-fn walls(scene: &Scene) -> Vec<Fence> {
-    let members = |own: usize| -> Vec<usize> {
-        (0..scene.actors.len()).filter(|it| side(scene, &scene.actors[*it]) == Some(own)).collect()
-    };
-    let mut sides: Vec<_> =
-        (0..scene.actors.len()).map(members).filter(|it| !it.is_empty()).collect();
-    if let Some(largest) = (0..sides.len()).max_by_key(|side| sides[*side].len()) {
-        sides.remove(largest);
+fn partition_side(scene: &Scene, actor: &Actor) -> Option<usize> {
+    if actor.side.is_some() {
+        return actor.side;
     }
-    let wall = |members| Fence {
-        kind: FenceKind::Wall,
-        members,
-        labels: scene.wall.iter().cloned().chain(["╳".to_owned()]).collect(),
-        gates: Vec::new(),
-    };
-    sides.into_iter().map(wall).collect()
-}
-
-/// Returns whether a scene fits in an area: on its seats, as a ring or as one row.
-pub(super) fn fits(scene: &Scene, area: Rect) -> bool {
-    let cards = Cards { scene, last: scene, form: Form::Narrow };
-    let stage = cards.stage();
-    if scene.actors.iter().all(|it| it.seat.is_some()) {
-        return cards.grid(&stage, area).is_some();
-    }
-    cards.fit_in_row(&stage, area) || cards.ring(&stage, area, false).is_some()
-}
-
-/// Chooses the form and the seats. Also returns the rows that messages need beneath the cards.
-fn arrange<'a>(painter: &Painter<'a, '_>, area: Rect) -> (Cards<'a>, Stage, Seating, u16) {
-    let cards = |form| Cards { scene: painter.scene, last: painter.last, form };
-    let on_grid = [Form::Tall, Form::Large, Form::Usual, Form::Tight, Form::Narrow]
-        .into_iter()
-        .find_map(|form| {
-            let stage = cards(form).stage();
-            let seating = cards(form).grid(&stage, area)?;
-            Some((cards(form), stage, seating, 0))
-        });
-    // Places that are not nodes, such as users and data centres, form a chain.
-    let is_chain = |cards: Cards<'_>, stage: &Stage| {
-        !cards.scene.actors.iter().any(is_node) && cards.fit_in_row(stage, area)
-    };
-    let on_ring = || {
-        [Form::Usual, Form::Narrow].into_iter().find_map(|form| {
-            let stage = cards(form).stage();
-            let seating = cards(form).ring(&stage, area, painter.is_roomy)?;
-            let is_wanted = !painter.is_stacked && !is_chain(cards(form), &stage);
-            is_wanted.then_some((cards(form), stage, seating, 0))
-        })
-    };
-    on_grid.or_else(on_ring).unwrap_or_else(|| {
-        let usual = cards(Form::Usual);
-        let cards =
-            if usual.fit_in_row(&usual.stage(), area) { usual } else { cards(Form::Narrow) };
-        let (stage, scene) = (cards.stage(), cards.scene);
-        // In a row, a message passes beneath the cards between its ends.
-        let has_passing =
-            scene.rows.is_some() && scene.actors.len() > 2 && !is_chain(cards, &stage);
-        let passes = if has_passing { 2 } else { 0 };
-        let height = (stage.rows(area).height() + passes).min(area.height);
-        let seating = stage.rows(Rect { height, ..area });
-        (cards, stage, seating, passes)
-    })
-}
-
-fn add_anchors(painter: &mut Painter<'_, '_>, cards: Cards<'_>, index: usize, places: &CardPlaces) {
-    let actor = &cards.scene.actors[index];
-    let mut add = |id: String, at: Rect| painter.anchors.add(painter.index, id, at);
-    add(actor.id.clone(), places.name);
-    add(format!("{}.state", actor.id), places.fault);
-    if let Some(role) = role(actor) {
-        let own = width(&role.value()).min(places.role.width);
-        add(
-            format!("{}.role", actor.id),
-            Rect { x: places.role.right() - own, width: own, ..places.role },
-        );
-    }
-    let marks = cards.scene.marks.iter().filter(|it| it.nodes.contains(&index));
-    marks.zip(&places.tags).for_each(|(mark, at)| add(mark.label.clone(), *at));
-    for (index, line) in body(actor).enumerate() {
-        let Some(row) = places.lines.get(cards.row_of(index)) else { continue };
-        let at = if super::is_picture(line) && !line.label.is_empty() {
-            Rect { width: width(&line.label), ..*row }
-        } else {
-            let x = row.x + indent(actor, line) + width(&cards.past(line));
-            Rect { x, width: spans::width(&drawn_value(line)) as u16, ..*row }
-        };
-        add(format!("{}.{}", actor.id, line.id), at);
-    }
-}
-
-/// Returns the number of rows used.
-pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
-    let (cards, mut stage, seating, passes) = arrange(painter, area);
-    let lanes = if let [one, _] = &stage.cards[..] { (one.size.height - 2).min(4) } else { 2 };
-    stage.packets = arrows::packets(cards.scene, painter.percent, lanes.into());
-    let drawing = stage.draw(&seating, painter.canvas);
-    let drawn = arrows::drawn(cards.scene, &stage.packets);
-    painter.anchors.drawn_words.extend(drawn.flat_map(|it| it.chosen_by.clone()));
-    let has_seats = cards.scene.actors.iter().any(|it| it.seat.is_some());
-    painter.anchors.overflows |= !seating.fits() || has_seats && !seating.is_grid;
-    // The card of a client with a result says what its messages are.
-    let has_result = |end: usize| cards.scene.actors[end].lines.iter().any(|it| it.id == "result");
-    let mut unlabelled = drawing.unlabelled.iter().map(|it| &stage.packets[*it]);
-    painter.anchors.has_hidden_message |=
-        unlabelled.any(|it| !has_result(it.from) && !has_result(it.to));
-    for (index, places) in drawing.cards.iter().enumerate() {
-        add_anchors(painter, cards, index, places);
-    }
-    // The text points at traffic by its label, which is the only wide handle of an arrow.
-    for &(packet, at) in &drawing.handles {
-        let Packet { from, to, .. } = stage.packets[packet];
-        let mut rows = cards.scene.rows.iter().flatten();
-        let row = rows.find(|it| it.from == from && it.to.iter().any(|end| end.0 == to));
-        if let Some(id) = row.and_then(|it| it.part.clone()).filter(|_| at.width > 1) {
-            painter.anchors.add(painter.index, id, at);
-        }
-    }
-    zones::draw(painter, &drawing.cards);
-    seating.height() + passes
+    let (column, row) = actor.seat?;
+    let seated_nodes = scene.actors.iter().filter_map(|node| node.side.zip(node.seat));
+    // Count the steps on the grid. Of equally near nodes, prefer the one in the nearest row.
+    let (side, _) = seated_nodes.min_by_key(|(_, (node_column, node_row))| {
+        let rows_apart = node_row.abs_diff(row);
+        (node_column.abs_diff(column) + rows_apart, rows_apart)
+    })?;
+    Some(side)
 }

@@ -1,71 +1,128 @@
-//! Failure models as boxes inside each other, so that a model surrounds those that it includes.
+//! Draws failure models as nested boxes, so that each model surrounds those that it includes.
+//!
+//! ```text
+//! ╭ Byzantine ─────────────────────────╮
+//! │ ╭ omission ────────╮ ╭ amnesia ──╮ │
+//! │ │ ╭ crash-stop ──╮ │ │           │ │
+//! ```
+//!
+//! Only the Byzantine model includes amnesia, so that box is beside the others. Classes that are
+//! not part of this hierarchy, such as partitions, are listed beneath the boxes.
 
 use ratatui::layout::{Constraint, Margin, Rect};
 
-use super::{Painter, width};
+use super::{Painter, below, width};
 use crate::lessons::course::format::Model;
 use crate::tui::widgets::canvas::BorderStyle;
-use crate::tui::widgets::paragraphs::{split_top, wrapped};
+use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
 const WIDTH_MAX: u16 = 96;
-/// The width of the box of amnesia, which is beside the others.
-const SIDE: u16 = 20;
+const AMNESIA_WIDTH: u16 = 20;
+/// The least height of the picture if it has a box for amnesia.
+const AMNESIA_HEIGHT_MIN: u16 = 5;
 
-fn draw_box(painter: &mut Painter<'_, '_>, model: Model, at: Rect) -> Rect {
-    painter.canvas.draw_box(at, BorderStyle::Round, StyleRole::Border);
-    painter.put((at.x + 1, at.y), &format!(" {} ", model.name()), StyleRole::Title)
-}
-
-/// Draws the classes that are no models as a list, and returns its height.
-fn draw_others(painter: &mut Painter<'_, '_>, others: &[&(Model, String)], area: Rect) -> u16 {
-    let indent = others.iter().map(|it| width(it.0.name()) + 2).max().unwrap_or(0);
-    for ((model, note), y) in others.iter().zip(area.y..) {
-        painter.put((area.x + 2, y), model.name(), StyleRole::Title);
-        painter.put((area.x + 2 + indent, y), note, StyleRole::Text);
-    }
-    others.len() as u16
-}
-
-fn draw_amnesia(painter: &mut Painter<'_, '_>, note: &str, at: Rect) {
-    draw_box(painter, Model::Amnesia, at);
-    let lines = wrapped(note, usize::from(SIDE) - 4);
-    painter.anchors.overflows |= lines.len() + 2 > at.height.into();
-    for (line, y) in lines.iter().zip(at.y + 1..) {
-        painter.put((at.x + 2, y), line, StyleRole::Text);
-    }
-}
+/// A model, and the lesson's note on it.
+type NotedModel = (Model, String);
 
 /// Draws the scene's models, and returns the number of rows used.
 pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let models = &painter.scene.models;
-    let nested: Vec<_> = models.iter().filter(|it| it.0 < Model::Amnesia).collect();
-    let others: Vec<_> = models.iter().filter(|it| it.0 > Model::Amnesia).collect();
-    let mut amnesia = models.iter().find(|it| it.0 == Model::Amnesia);
+    // `Model` declares the nested models first, from the outermost. Then come `Amnesia` and the
+    // classes outside the hierarchy.
+    let nested: Vec<_> = models.iter().filter(|(model, _)| *model < Model::Amnesia).collect();
+    let listed: Vec<_> = models.iter().filter(|(model, _)| *model > Model::Amnesia).collect();
+    let amnesia = models.iter().find(|(model, _)| *model == Model::Amnesia);
+
     // Amnesia is beside the models inside the Byzantine one. Without those, it needs a level.
-    let has_own_level = amnesia.is_some() && nested.iter().all(|it| it.0 == Model::Byzantine);
-    let (levels, listed) = (nested.len() as u16 + u16::from(has_own_level), others.len() as u16);
-    // A note has a row of its own if there is room, and otherwise shares the border with the name.
-    let above = (area.height.saturating_sub(listed) / levels.max(1)).clamp(2, 4) - 1;
-    let height = ((above + 1) * levels).max(if amnesia.is_some() { 5 } else { 0 });
-    let area = area.centered_horizontally(Constraint::Length(area.width.min(WIDTH_MAX)));
-    painter.anchors.overflows |= height + listed > area.height || area.width < 2 * SIDE;
-    let mut at = Rect { height, ..area };
-    for entry in nested.into_iter().map(Some).chain([None]) {
-        if let Some((_, note)) =
-            amnesia.take_if(|_| entry.is_none_or(|it| it.0 != Model::Byzantine))
-        {
-            at.width = at.width.saturating_sub(SIDE + 1);
-            draw_amnesia(painter, note, Rect { x: at.right() + 1, width: SIDE, ..at });
-        }
-        let Some((model, note)) = entry else { break };
-        let name = draw_box(painter, *model, at);
-        let place = if above == 1 { (name.right(), at.y) } else { (at.x + 1, at.y + 1) };
-        let note = if note.is_empty() { String::new() } else { format!(" {note} ") };
-        painter.anchors.overflows |= place.0 + width(&note) >= at.right();
-        painter.put(place, &note, StyleRole::Text);
-        at = split_top(at.inner(Margin::new(2, 1)), above - 1).1;
+    let mut levels = nested.len() as u16;
+    if amnesia.is_some() && nested.iter().all(|(model, _)| *model == Model::Byzantine) {
+        levels += 1;
     }
-    let gap = u16::from(listed > 0 && area.height > height + listed);
-    height + gap + draw_others(painter, &others, split_top(area, height + gap).1)
+    let list_height = listed.len() as u16;
+    // Each level of nesting takes two rows for its borders, and up to two more for its note.
+    let level_height = (area.height.saturating_sub(list_height) / levels.max(1)).clamp(2, 4);
+    let mut boxes_height = level_height * levels;
+    if amnesia.is_some() {
+        boxes_height = boxes_height.max(AMNESIA_HEIGHT_MIN);
+    }
+
+    let area = area.centered_horizontally(Constraint::Length(area.width.min(WIDTH_MAX)));
+    painter.anchors.overflows |=
+        boxes_height + list_height > area.height || area.width < 2 * AMNESIA_WIDTH;
+
+    // Draw from the outside in. Amnesia takes the right of the area just before the first model
+    // that does not include it, or at the end if there is no such model.
+    let mut inside = Rect { height: boxes_height, ..area };
+    let mut undrawn_amnesia = amnesia;
+    for (model, note) in nested {
+        if *model != Model::Byzantine
+            && let Some((_, amnesia_note)) = undrawn_amnesia
+        {
+            inside = draw_amnesia(painter, amnesia_note, inside);
+            undrawn_amnesia = None;
+        }
+        inside = draw_level(painter, *model, note, level_height, inside);
+    }
+    if let Some((_, amnesia_note)) = undrawn_amnesia {
+        draw_amnesia(painter, amnesia_note, inside);
+    }
+
+    let has_gap = list_height > 0 && area.height > boxes_height + list_height;
+    let list_top = if has_gap { boxes_height + 1 } else { boxes_height };
+    draw_list(painter, &listed, below(area, list_top));
+    list_top + list_height
+}
+
+/// Draws a model's box over `area`, and returns the area for the boxes inside it. The box takes
+/// `level_height` rows for itself, including its two borders.
+fn draw_level(
+    painter: &mut Painter<'_, '_>,
+    model: Model,
+    note: &str,
+    level_height: u16,
+    area: Rect,
+) -> Rect {
+    let name = draw_box(painter, model, area);
+
+    // A note has a row of its own if there is room, and otherwise shares the border with the name.
+    let note_rows = level_height - 2;
+    let (x, y) = match note_rows {
+        0 => (name.right(), area.y),
+        _ => (area.x + 1, area.y + 1),
+    };
+    let padded_note = if note.is_empty() { String::new() } else { format!(" {note} ") };
+    painter.anchors.overflows |= x + width(&padded_note) >= area.right();
+    painter.put((x, y), &padded_note, StyleRole::Text);
+
+    below(area.inner(Margin::new(2, 1)), note_rows)
+}
+
+/// Draws the box of amnesia at the right of `area`, and returns the area to its left.
+fn draw_amnesia(painter: &mut Painter<'_, '_>, note: &str, area: Rect) -> Rect {
+    let left_part = Rect { width: area.width.saturating_sub(AMNESIA_WIDTH + 1), ..area };
+    let frame = Rect { x: left_part.right() + 1, width: AMNESIA_WIDTH, ..area };
+    draw_box(painter, Model::Amnesia, frame);
+
+    // The border and a blank take two columns on each side.
+    let lines = wrapped(note, usize::from(AMNESIA_WIDTH) - 4);
+    painter.anchors.overflows |= lines.len() + 2 > frame.height.into();
+    for (line, y) in lines.iter().zip(frame.y + 1..) {
+        painter.put((frame.x + 2, y), line, StyleRole::Text);
+    }
+    left_part
+}
+
+/// Draws a box with the model's name in its top border, and returns the place of the name.
+fn draw_box(painter: &mut Painter<'_, '_>, model: Model, frame: Rect) -> Rect {
+    painter.canvas.draw_box(frame, BorderStyle::Round, StyleRole::Border);
+    painter.put((frame.x + 1, frame.y), &format!(" {} ", model.name()), StyleRole::Title)
+}
+
+fn draw_list(painter: &mut Painter<'_, '_>, models: &[&NotedModel], area: Rect) {
+    let indent = models.iter().map(|(model, _)| width(model.name()) + 2).max().unwrap_or(0);
+    for ((model, note), y) in models.iter().zip(area.y..) {
+        painter.put((area.x + 2, y), model.name(), StyleRole::Title);
+        painter.put((area.x + 2 + indent, y), note, StyleRole::Text);
+    }
 }

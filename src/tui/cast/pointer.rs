@@ -1,148 +1,228 @@
-//! Points at things in a finished picture, by showing them in reverse video. That needs no colour
-//! and no room, and looks nothing like a message.
+//! Highlights the items of a finished picture that a lesson's text refers to.
+//!
+//! While a picture is drawn, each item leaves an *anchor*: an id such as `n1.role`, and its place.
+//! A *pointer* is a phrase of the text, with a list of claims that each name such an id as their
+//! target. A target in single quotes is searched for on the screen instead.
+//!
+//! The highlight is reverse video. That needs no colour and no room, and looks nothing like a message.
 
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
-use super::STAGE_INKS;
+use super::{CHAIN_STYLES, FAULT_STYLE};
 use crate::lessons::course::claim::Claim;
 use crate::lessons::course::picture::{GAUGE, Picture, STAGES, Scene};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 /// A value this short is easier to see with the blank on each side of it.
-const PADDED_MAX: u16 = 2;
+const PADDED_WIDTH_MAX: u16 = 2;
 
 #[derive(Debug)]
 struct Anchor {
-    scene: usize,
+    scene_index: usize,
     id: String,
-    at: Rect,
+    place: Rect,
 }
 
-/// Where the things in a picture were drawn.
+impl Anchor {
+    fn is(&self, scene_index: usize, id: &str) -> bool {
+        self.scene_index == scene_index && self.id == id
+    }
+}
+
+/// Where the items of a picture were drawn, and what did not fit.
 #[derive(Debug, Default)]
 pub(crate) struct Anchors {
+    /// The area of each scene. A picture has one scene for each run that it compares.
     pub scenes: Vec<Rect>,
-    all: Vec<Anchor>,
-    /// What takes the colour of the anchor with the same scene and id.
-    pub(super) tinted: Vec<(usize, String, Rect)>,
+    items: Vec<Anchor>,
+    /// Areas that are recoloured when the item with their id is highlighted, such as a chart's bars.
+    tinted: Vec<Anchor>,
     pub overflows: bool,
     /// Whether there is a message that has no room for its label.
     pub has_hidden_message: bool,
-    /// The words of the cast for which a message is drawn.
+    /// A lesson selects the messages to show by words. These are the words that selected a message
+    /// that was drawn. The caller compares them with `Scene::wanted` to find omitted messages.
     pub drawn_words: Vec<String>,
 }
 
-/// What has been pointed at.
+/// The result of highlighting.
 #[derive(Debug, Default)]
 pub(crate) struct Pointed {
-    /// The colour of each pointer, which its words share.
-    pub inks: Vec<StyleRole>,
+    /// The colour of each pointer, for its phrase in the text.
+    pub styles: Vec<StyleRole>,
     /// The targets that are not on the screen.
     pub missing: Vec<String>,
 }
 
-/// Returns the colour of a pointer, unless what it names has one with a meaning.
-fn ink(index: usize, claims: &[Claim]) -> StyleRole {
-    let stage = |it: &Claim| {
-        let part = it.target.rsplit(['.', '/']).next();
-        let is_fault = it.is_about_stopped_node() || part == Some("'╳'");
-        STAGES.iter().position(|stage| part == Some(stage)).or(is_fault.then_some(0))
-    };
-    let other = if index.is_multiple_of(2) { StyleRole::Accent } else { StyleRole::Title };
-    claims.iter().find_map(stage).map_or(other, |stage| STAGE_INKS[stage])
-}
-
-/// Finds the last place where `text` is a whole word.
-fn search(canvas: &Canvas<'_>, area: Rect, text: &str) -> Option<Rect> {
-    let symbol = |x: u16, y: u16| area.contains((x, y).into()).then(|| canvas.buf[(x, y)].symbol());
-    let is_blank = |x, y| symbol(x, y).is_none_or(|it| !it.chars().all(char::is_alphanumeric));
-    let length = text.chars().count() as u16;
-    let is_here = |&(x, y): &(u16, u16)| {
-        text.chars().zip(x..).all(|(c, x)| symbol(x, y).is_some_and(|it| it.starts_with(c)))
-            && is_blank(x.wrapping_sub(1), y)
-            && is_blank(x + length, y)
-    };
-    let (x, y) = (area.top()..area.bottom())
-        .rev()
-        .flat_map(|y| (area.left()..area.right()).map(move |x| (x, y)))
-        .find(is_here)?;
-    Some(Rect::new(x, y, length, 1))
-}
-
-/// Returns the colour of a fault, an error or a failure, if the end of `at` is drawn in one.
-fn meaningful_ink(canvas: &Canvas<'_>, at: Rect) -> Option<StyleRole> {
-    let cell = canvas.buf.cell((at.right() - 1, at.y))?;
-    STAGE_INKS.into_iter().find(|it| canvas.theme.ink(*it).fg == Some(cell.fg))
-}
-
-/// Shows `at` in reverse video.
-fn highlight(canvas: &mut Canvas<'_>, at: Rect, ink: StyleRole) {
-    let is_free = |x: u16| canvas.area.contains((x, at.y).into()) && canvas.is_blank(x, at.y);
-    let is_padded = at.width <= PADDED_MAX && at.x > 0 && is_free(at.x - 1) && is_free(at.right());
-    let at = if is_padded { Rect { x: at.x - 1, width: at.width + 2, ..at } } else { at };
-    canvas.buf.set_style(at, canvas.theme.ink(ink));
-    canvas.buf.set_style(at, Style::new().add_modifier(Modifier::REVERSED));
-}
-
 impl Anchors {
-    pub(super) fn add(&mut self, scene: usize, id: String, at: Rect) {
-        self.all.push(Anchor { scene, id, at });
+    pub(super) fn add(&mut self, scene_index: usize, id: String, place: Rect) {
+        self.items.push(Anchor { scene_index, id, place });
     }
 
-    /// Lists the places of `id` in one run. A mark has several, and anything else its latest.
-    fn places(&self, (index, scene): (usize, &Scene), id: &str, canvas: &Canvas<'_>) -> Vec<Rect> {
-        let all = self.all.iter().rev().filter(|it| it.scene == index && it.id == id);
-        let mut places: Vec<Rect> = all.map(|it| it.at).collect();
-        if let Some(text) = id.strip_prefix('\'').and_then(|it| it.strip_suffix('\'')) {
-            places.extend(self.scenes.get(index).and_then(|area| search(canvas, *area, text)));
-        }
-        if scene.marks.iter().all(|it| it.label != id) {
-            places.truncate(1);
-        }
-        let is_shown = |at: &Rect| !at.is_empty() && at.intersection(canvas.area) == *at;
-        if places.iter().all(is_shown) { places } else { Vec::new() }
+    pub(super) fn add_tinted(&mut self, scene_index: usize, id: String, place: Rect) {
+        self.tinted.push(Anchor { scene_index, id, place });
     }
 
+    /// Highlights the targets of each pointer.
     pub fn point(
         &self,
         picture: &Picture,
         pointers: &[Vec<Claim>],
         canvas: &mut Canvas<'_>,
     ) -> Pointed {
-        let (mut pointed, mut marks) = (Pointed::default(), Vec::new());
+        // A highlight changes the colours that are read here, so all are chosen before any is drawn.
+        let mut pointed = Pointed::default();
+        let mut highlights = Vec::new();
         for (index, claims) in pointers.iter().enumerate() {
-            let mut found: Vec<(usize, &str, Rect)> = Vec::new();
+            let mut targets = Vec::new();
             for claim in claims {
-                let runs = picture.scenes.iter().enumerate().take(self.scenes.len());
-                let runs: Vec<_> =
-                    runs.filter_map(|it| Some((it, it.1.own(&claim.target)?))).collect();
-                // A gauge has no place of its own on the map, so it only backs the other targets.
-                if claim.target.starts_with(GAUGE) {
-                    continue;
+                let is_shown = self.find_target(picture, &claim.target, canvas, &mut targets);
+                if !is_shown {
+                    pointed.missing.push(claim.target.clone());
                 }
-                let mut is_shown = !runs.is_empty();
-                for (run, id) in runs {
-                    let places = self.places(run, id, canvas);
-                    is_shown &= !places.is_empty();
-                    found.extend(places.into_iter().map(|at| (run.0, id, at)));
-                }
-                pointed.missing.extend((!is_shown).then(|| claim.target.clone()));
             }
-            let own = found.iter().find_map(|it| meaningful_ink(canvas, it.2));
-            let usual = ink(index, claims);
-            pointed.inks.push(own.unwrap_or(usual));
-            marks.extend(
-                found.into_iter().map(|it| (it, meaningful_ink(canvas, it.2).unwrap_or(usual))),
-            );
+
+            // A target that is drawn as a fault, an error or a failure (the three *stages*) keeps
+            // that colour. The phrase in the text takes the colour of the first such target.
+            let default_style = pointer_style(index, claims);
+            let first_style =
+                targets.iter().find_map(|target| stage_style_at(canvas, target.place));
+            pointed.styles.push(first_style.unwrap_or(default_style));
+            for target in targets {
+                let style = stage_style_at(canvas, target.place).unwrap_or(default_style);
+                highlights.push((target, style));
+            }
         }
-        for ((scene, id, at), ink) in marks {
-            for (.., area) in self.tinted.iter().filter(|it| (it.0, &*it.1) == (scene, id)) {
-                canvas.buf.set_style(*area, canvas.theme.ink(ink));
+
+        for (target, style) in highlights {
+            for tinted in self.tinted.iter().filter(|area| area.is(target.scene_index, &target.id))
+            {
+                canvas.buf.set_style(tinted.place, canvas.theme.ink(style));
             }
-            highlight(canvas, at, ink);
+            highlight(canvas, target.place, style);
         }
         pointed
     }
+
+    /// Appends a target's places to `found`. Returns whether it is shown in each scene that it is
+    /// about. A target is about all scenes, unless it starts with the name of one.
+    fn find_target(
+        &self,
+        picture: &Picture,
+        target: &str,
+        canvas: &Canvas<'_>,
+        found: &mut Vec<Anchor>,
+    ) -> bool {
+        // A gauge is a number of a replayed incident, and has no place of its own on the incident's
+        // map. Count it as shown, and highlight nothing.
+        if target.starts_with(GAUGE) {
+            return true;
+        }
+
+        let mut has_scene = false;
+        let mut is_shown = true;
+        for (scene_index, scene) in picture.scenes.iter().enumerate().take(self.scenes.len()) {
+            let Some(id) = scene.local_id(target) else { continue };
+            let places = self.places(scene_index, scene, id, canvas);
+            has_scene = true;
+            is_shown &= !places.is_empty();
+            for place in places {
+                found.push(Anchor { scene_index, id: id.to_owned(), place });
+            }
+        }
+        has_scene && is_shown
+    }
+
+    /// Lists the places of `id` in one scene, or none if any is off the canvas. A label on a group of
+    /// nodes has a place on each. For anything else, only the latest place counts.
+    fn places(
+        &self,
+        scene_index: usize,
+        scene: &Scene,
+        id: &str,
+        canvas: &Canvas<'_>,
+    ) -> Vec<Rect> {
+        let latest_first = self.items.iter().rev().filter(|anchor| anchor.is(scene_index, id));
+        let mut places: Vec<Rect> = latest_first.map(|anchor| anchor.place).collect();
+        if let Some(text) = unquoted(id)
+            && let Some(place) = find_word(canvas, self.scenes[scene_index], text)
+        {
+            places.push(place);
+        }
+
+        let is_group_label = scene.marks.iter().any(|mark| mark.label == id);
+        if !is_group_label {
+            places.truncate(1);
+        }
+
+        let are_all_visible = places
+            .iter()
+            .all(|place| !place.is_empty() && place.intersection(canvas.area) == *place);
+        if are_all_visible { places } else { Vec::new() }
+    }
+}
+
+fn unquoted(id: &str) -> Option<&str> {
+    id.strip_prefix('\'')?.strip_suffix('\'')
+}
+
+/// Finds `text` as a whole word, in the lowest row of `area` that has it.
+fn find_word(canvas: &Canvas<'_>, area: Rect, text: &str) -> Option<Rect> {
+    let symbol = |x: u16, y: u16| area.contains((x, y).into()).then(|| canvas.buf[(x, y)].symbol());
+    let is_in_word =
+        |x, y| symbol(x, y).is_some_and(|cell| cell.chars().all(char::is_alphanumeric));
+
+    let length = text.chars().count() as u16;
+    for y in (area.top()..area.bottom()).rev() {
+        for left in area.left()..area.right() {
+            let has_text = text
+                .chars()
+                .zip(left..)
+                .all(|(letter, x)| symbol(x, y).is_some_and(|cell| cell.starts_with(letter)));
+            if has_text && !is_in_word(left.wrapping_sub(1), y) && !is_in_word(left + length, y) {
+                return Some(Rect::new(left, y, length, 1));
+            }
+        }
+    }
+    None
+}
+
+/// Returns the colour of a pointer: that of the fault, error or failure that it names, or else one
+/// of two that alternate.
+fn pointer_style(index: usize, claims: &[Claim]) -> StyleRole {
+    let alternating = if index.is_multiple_of(2) { StyleRole::Accent } else { StyleRole::Title };
+    claims.iter().find_map(stage_style_of).unwrap_or(alternating)
+}
+
+/// Returns the colour of a fault, an error or a failure, if a claim is about one.
+fn stage_style_of(claim: &Claim) -> Option<StyleRole> {
+    // A target has the form `[run/][actor.]item`. `'╳'` is the cross of a partition or a lost
+    // message.
+    let last_part = claim.target.rsplit(['.', '/']).next()?;
+    if let Some(stage) = STAGES.iter().position(|stage| *stage == last_part) {
+        return Some(CHAIN_STYLES[stage]);
+    }
+    let is_fault = claim.is_about_stopped_node() || last_part == "'╳'";
+    is_fault.then_some(FAULT_STYLE)
+}
+
+/// Returns the colour of a fault, an error or a failure, if the last cell of `place` is drawn in one.
+fn stage_style_at(canvas: &Canvas<'_>, place: Rect) -> Option<StyleRole> {
+    let cell = canvas.buf.cell((place.right() - 1, place.y))?;
+    CHAIN_STYLES.into_iter().find(|style| canvas.theme.ink(*style).fg == Some(cell.fg))
+}
+
+/// Shows `place` in reverse video.
+fn highlight(canvas: &mut Canvas<'_>, place: Rect, style: StyleRole) {
+    let is_free = |x: u16| canvas.area.contains((x, place.y).into()) && canvas.is_blank(x, place.y);
+    let is_padded = place.width <= PADDED_WIDTH_MAX
+        && place.x > 0
+        && is_free(place.x - 1)
+        && is_free(place.right());
+    let area =
+        if is_padded { Rect { x: place.x - 1, width: place.width + 2, ..place } } else { place };
+    canvas.buf.set_style(area, canvas.theme.ink(style));
+    canvas.buf.set_style(area, Style::new().add_modifier(Modifier::REVERSED));
 }

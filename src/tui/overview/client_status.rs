@@ -1,4 +1,10 @@
-//! The status of each client's current or last request, and what each monitor reports.
+//! The status of each client's current or last request, and what each health monitor reports.
+//!
+//! `clients_and_monitors` words the statuses, and `draw_row` draws them side by side:
+//!
+//! ```text
+//! client c1 write k2  ok, 12 ms    client c2 read k1   timed out    monitor: all nodes pass
+//! ```
 
 use std::collections::BTreeSet;
 
@@ -11,21 +17,23 @@ use crate::lab::MilestoneEvent;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
 use crate::oracles::Operation;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Op, ProcessState, Span};
-use crate::tui::overview::summary::{RunSummary, SHORT};
+use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{format_over_bound, span};
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of clients and monitors shown side by side in the one-row status bar.
 const PER_ROW_MAX: u16 = 3;
-const COLUMNS_MIN: u16 = 24;
+/// Minimum width for each of them.
+const STATUS_WIDTH_MIN: u16 = 24;
 
 /// The status of a client or monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ClientStatus {
+    /// The address of the client or monitor.
     pub client: Address,
     pub style: StyleRole,
     pub text: String,
@@ -39,126 +47,117 @@ pub(crate) fn clients_and_monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus
 }
 
 pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
-    let session = summary.moment.session;
-    let history = session.panel().truth().history();
-    let status = |client: Address| {
-        let own = |request: &&Operation| request.call.0 == client;
-
-        let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
-        let waited = oldest.map_or(Span::ZERO, |request| summary.ago(request.called_at));
-        if summary.flow.is_some() && oldest.is_some() {
-            // A client of a service graph represents many users, so show how many of its requests
-            // are open instead of describing one.
-            let brief = format!("{} waiting", history.open().filter(own).count());
-            // Omit the waiting time when replaying a real incident. The replay's clock is scaled,
-            // so that time would be misleading.
-            let text = match Incident::of(session.scenario()) {
-                Some(_) => brief.clone(),
-                None => format!("{brief}, up to {}", span(waited)),
-            };
-            return ClientStatus { client, style: StyleRole::Text, text, brief };
-        }
-        let request = shown_request(summary, client);
-        let (style, brief) = match request {
-            Some(request) => describe(summary, request),
-            None => (StyleRole::Muted, "no request yet".to_owned()),
-        };
-        let text = match request.filter(|_| summary.flow.is_none()).map(|request| request.op) {
-            Some(Op::Write { key, .. }) => format!("write k{key}  {brief}"),
-            Some(Op::Read { key }) => format!("read k{key}   {brief}"),
-            None => brief.clone(),
-        };
-        ClientStatus { client, style, text, brief }
-    };
-    (1..=summary.moment.scene.clients).map(Address::Client).map(status).collect()
+    let clients = (1..=summary.scene().clients).map(Address::Client);
+    clients.map(|client| client_status(summary, client)).collect()
 }
 
-/// Returns whether a monitor reports a node as unhealthy.
-pub(super) fn is_reported(summary: &RunSummary<'_>, node: Address) -> bool {
-    unhealthy(summary).iter().any(|(_, reported)| *reported == node)
-}
-
-/// Lists each monitor with each node that it reports as unhealthy.
-fn unhealthy(summary: &RunSummary<'_>) -> BTreeSet<(Address, Address)> {
-    let session = summary.moment.session;
-    let so_far = session.milestones().take_while(|m| m.record < session.next_record());
-    let mut unhealthy: BTreeSet<(Address, Address)> = BTreeSet::new();
-    if summary.moment.scene.monitors > 0 {
-        for milestone in so_far {
-            match milestone.what {
-                MilestoneEvent::Judged { monitor, node, healthy: true, .. } => {
-                    unhealthy.remove(&(monitor, node));
-                }
-                MilestoneEvent::Judged { monitor, node, .. } => {
-                    unhealthy.insert((monitor, node));
-                }
-                _ => {}
-            }
-        }
+fn client_status(summary: &RunSummary<'_>, client: Address) -> ClientStatus {
+    // A client of a service graph represents many users, so show how many of its requests are open
+    // instead of describing one.
+    if summary.has_service_graph()
+        && let Some(status) = open_requests_status(summary, client)
+    {
+        return status;
     }
-    unhealthy
-}
-
-/// Lists each monitor's status, with the nodes that it reports as unhealthy.
-pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
-    let unhealthy = unhealthy(summary);
-    // A monitor probes only at intervals, so it may not have noticed a stopped node yet. In that
-    // case, show "no alert yet" instead of "all nodes pass".
-    let stopped = summary.moment.scene.nodes.iter().filter(|node| node.life != ProcessState::Up);
-    let stopped: Vec<Address> = stopped.map(|node| node.address).collect();
-    let status = |monitor: Address| {
-        let reported: Vec<Address> =
-            unhealthy.iter().filter(|(by, _)| *by == monitor).map(|(_, node)| *node).collect();
-        let (style, text, brief) = match reported.as_slice() {
-            [] if stopped.is_empty() => {
-                (StyleRole::Muted, "all nodes pass".to_owned(), "all pass".to_owned())
-            }
-            [] => (StyleRole::Text, "no alert yet".to_owned(), "no alert".to_owned()),
-            nodes => {
-                let brief = format!("{} unhealthy", names(nodes, 1));
-                (StyleRole::Active, format!("reports {} unhealthy", names(nodes, 2)), brief)
-            }
-        };
-        ClientStatus { client: monitor, style, text, brief }
+    let Some(request) = shown_request(summary, client) else {
+        let text = "no request yet".to_owned();
+        return ClientStatus { client, style: StyleRole::Muted, brief: text.clone(), text };
     };
-    (1..=summary.moment.scene.monitors).map(Address::Monitor).map(status).collect()
+
+    let RequestOutcome { style, label, latency } = result(summary, request);
+    let brief = match latency {
+        None => label.to_owned(),
+        Some(latency) => {
+            // A finished request reads "ok, 12 ms", and an open one "waiting 12 ms".
+            let comma = if request.ended.is_some() { "," } else { "" };
+            format!("{label}{comma} {}", format_latency(summary, latency))
+        }
+    };
+    let text = match request.op {
+        _ if summary.has_service_graph() => brief.clone(),
+        Op::Write { key, .. } => format!("write k{key}  {brief}"),
+        Op::Read { key } => format!("read k{key}   {brief}"),
+    };
+    ClientStatus { client, style, text, brief }
 }
 
-/// Returns a client's followed request, or one for which it has been waiting noticeably, or else its
-/// latest.
+/// Says how many open requests a client has. Returns `None` if it has none.
+fn open_requests_status(summary: &RunSummary<'_>, client: Address) -> Option<ClientStatus> {
+    let oldest = oldest_open_request(summary, client)?;
+    let history = summary.session().panel().truth().history();
+    let open_count = history.open().filter(|request| is_from(request, client)).count();
+    let brief = format!("{open_count} waiting");
+
+    // Omit the waiting time when replaying a real incident. The replay's clock is scaled, so that
+    // time would be misleading.
+    let text = match Incident::of(summary.session().scenario()) {
+        Some(_) => brief.clone(),
+        None => format!("{brief}, up to {}", span(summary.ago(oldest.called_at))),
+    };
+    Some(ClientStatus { client, style: StyleRole::Text, text, brief })
+}
+
+/// Chooses the request to show for a client: the one that the picture follows, or else one for
+/// which the client has been waiting noticeably, or else its latest.
 pub(super) fn shown_request<'a>(
     summary: &RunSummary<'a>,
     client: Address,
 ) -> Option<&'a Operation> {
-    let history = summary.moment.session.panel().truth().history();
-    let own = |request: &&Operation| request.call.0 == client;
-    let is_followed = summary.focus.is_some_and(|focus| !focus.is_hurrying);
-    let followed =
-        if is_followed { summary.shot().and_then(|shot| shot.call) } else { summary.request };
-    if let Some((from, serial)) = followed
-        && from == client
+    let history = summary.session().panel().truth().history();
+    let followed = followed_request(summary);
+    if let Some(id @ (sender, _)) = followed
+        && sender == client
         && let Some(request) =
-            history.open().chain(history.recent().rev()).find(|it| it.call == (client, serial))
+            history.open().chain(history.recent().rev()).find(|request| request.call == id)
     {
         return Some(request);
     }
-    let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
-    let waiting = oldest.filter(|request| summary.ago(request.called_at) > SHORT);
-    waiting.or_else(|| history.recent().rev().find(own)).or(oldest)
+
+    let oldest_open = oldest_open_request(summary, client);
+    if oldest_open.is_some_and(|request| summary.ago(request.called_at) > NOTICEABLE_WAIT) {
+        return oldest_open;
+    }
+    history.recent().rev().find(|request| is_from(request, client)).or(oldest_open)
 }
 
-/// Returns a request's style and result in a word or two, and its latency if that is of interest.
-pub(super) fn result(
-    summary: &RunSummary<'_>,
-    request: &Operation,
-) -> (StyleRole, &'static str, Option<Span>) {
-    let log = summary.moment.session.requests();
+/// Returns the client and serial number of the request that the picture follows, if any.
+fn followed_request(summary: &RunSummary<'_>) -> Option<(Address, u32)> {
+    // The live picture follows a shot, which is the lab's plan for showing one request, election or
+    // the like. A still picture of an earlier moment sets `summary.request` instead.
+    let follows_shot = summary.focus.is_some_and(|focus| !focus.is_fast_forwarding);
+    if follows_shot { summary.shot().and_then(|shot| shot.call) } else { summary.request }
+}
+
+fn oldest_open_request<'a>(summary: &RunSummary<'a>, client: Address) -> Option<&'a Operation> {
+    let open = summary.session().panel().truth().history().open();
+    open.filter(|request| is_from(request, client)).min_by_key(|request| request.called_at)
+}
+
+fn is_from(request: &Operation, client: Address) -> bool {
+    let (sender, _) = request.call;
+    sender == client
+}
+
+/// How a request has ended, or that it is still waiting.
+pub(super) struct RequestOutcome {
+    pub style: StyleRole,
+    /// The outcome in a word or two.
+    pub label: &'static str,
+    /// The latency, if it is of interest.
+    pub latency: Option<Span>,
+}
+
+/// Returns how a request has ended or, if it is still open, how long it has waited.
+pub(super) fn result(summary: &RunSummary<'_>, request: &Operation) -> RequestOutcome {
+    let log = summary.session().requests();
+    // Find the request's entry in the log of finished requests. `newest` goes backwards from just
+    // before the given event, so add 1 to include the event that ended the request.
     let Some(ended) = request.ended.and_then(|id| log.newest(EventId(id.0 + 1)).next()) else {
         let waited = summary.ago(request.called_at);
         let style = if log.contract.is_late(waited) { StyleRole::Failure } else { StyleRole::Text };
-        return (style, "waiting", Some(waited));
+        return RequestOutcome { style, label: "waiting", latency: Some(waited) };
     };
-    match ended.status {
+    let (style, label, latency) = match ended.status {
         _ if ended.is_wrong => (StyleRole::Failure, "wrong", None),
         Status::Ok => (StyleRole::Muted, "ok", Some(ended.latency)),
         Status::Declined => (StyleRole::Muted, "declined", None),
@@ -166,19 +165,70 @@ pub(super) fn result(
         Status::Rejected => (StyleRole::Failure, "rejected", None),
         Status::TimedOut => (StyleRole::Failure, "timed out", None),
         Status::Abandoned => (StyleRole::Failure, "failed", None),
+    };
+    RequestOutcome { style, label, latency }
+}
+
+/// Formats a latency so that rounding cannot hide that it missed the SLO.
+fn format_latency(summary: &RunSummary<'_>, latency: Span) -> String {
+    match summary.assessment.current.requests.slo {
+        Some(slo) if latency > slo => format_over_bound(latency, slo),
+        _ => span(latency),
     }
 }
 
-fn describe(summary: &RunSummary<'_>, request: &Operation) -> (StyleRole, String) {
-    let (style, word, latency) = result(summary, request);
-    let Some(latency) = latency else { return (style, word.to_owned()) };
-    let missed = summary.assessment.current.requests.slo.filter(|slo| latency > *slo);
-    let time = missed.map_or_else(|| span(latency), |slo| format_over_bound(latency, slo));
-    (style, format!("{word}{} {time}", if request.ended.is_some() { "," } else { "" }))
+/// Lists each monitor's status, with the nodes that it reports as unhealthy.
+pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
+    let alarms = active_alarms(summary);
+    let are_all_up = summary.scene().nodes.iter().all(|node| node.life == ProcessState::Up);
+    let monitors = (1..=summary.scene().monitors).map(Address::Monitor);
+    monitors.map(|monitor| monitor_status(monitor, &alarms, are_all_up)).collect()
 }
 
-/// Draws as many monitors and clients as fit in one row. If not all fit, failing clients take
-/// priority over the others.
+fn monitor_status(monitor: Address, alarms: &Alarms, are_all_up: bool) -> ClientStatus {
+    let raised = alarms.iter().filter(|(reporter, _)| *reporter == monitor);
+    let unhealthy: Vec<Address> = raised.map(|(_, node)| *node).collect();
+    let (style, text, brief) = match unhealthy.as_slice() {
+        [] if are_all_up => (StyleRole::Muted, "all nodes pass".to_owned(), "all pass".to_owned()),
+        // A monitor probes only at intervals, so it may not have noticed a stopped node yet.
+        [] => (StyleRole::Text, "no alert yet".to_owned(), "no alert".to_owned()),
+        nodes => {
+            let brief = format!("{} unhealthy", names(nodes, 1));
+            (StyleRole::Active, format!("reports {} unhealthy", names(nodes, 2)), brief)
+        }
+    };
+    ClientStatus { client: monitor, style, text, brief }
+}
+
+/// Returns whether a monitor reports a node as unhealthy.
+pub(super) fn is_reported(summary: &RunSummary<'_>, node: Address) -> bool {
+    active_alarms(summary).iter().any(|(_, unhealthy)| *unhealthy == node)
+}
+
+/// Pairs of a monitor and a node that it reports as unhealthy.
+pub(super) type Alarms = BTreeSet<(Address, Address)>;
+
+/// Replays the monitors' reports up to the present.
+fn active_alarms(summary: &RunSummary<'_>) -> Alarms {
+    let mut alarms = Alarms::new();
+    if summary.scene().monitors == 0 {
+        return alarms;
+    }
+    let session = summary.session();
+    let next_record = session.next_record();
+    for milestone in session.milestones().take_while(|milestone| milestone.record < next_record) {
+        if let MilestoneEvent::Judged { monitor, node, healthy, .. } = milestone.what {
+            if healthy {
+                alarms.remove(&(monitor, node));
+            } else {
+                alarms.insert((monitor, node));
+            }
+        }
+    }
+    alarms
+}
+
+/// Draws as many monitors and clients as fit in one row, and says how many are left out.
 pub(crate) fn draw_row(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -186,55 +236,70 @@ pub(crate) fn draw_row(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let mut canvas = Canvas { buf, theme: options.theme, area };
+    let column_count = (area.width / STATUS_WIDTH_MIN).clamp(1, PER_ROW_MAX);
+    let column_width = area.width / column_count;
     let mut statuses = clients_and_monitors(summary);
-    if statuses.is_empty() {
-        return;
+    prioritise(&mut statuses, column_count.into());
+    let hidden_count = statuses.len().saturating_sub(column_count.into());
+
+    let mut canvas = Canvas { buf, theme: options.theme, area };
+    for (column, status) in (0..column_count).zip(statuses) {
+        let x = area.x + column * column_width;
+        let cell = Rect { x, width: column_width.saturating_sub(1), ..area };
+        let label = label(status.client, summary, options);
+        let text_width = usize::from(cell.width).saturating_sub(label.width());
+        let text = if status.text.width() <= text_width { status.text } else { status.brief };
+
+        let mut line = vec![(StyleRole::Title, label), (status.style, text)];
+        if column + 1 == column_count && hidden_count > 0 {
+            line = with_hidden_count(line, hidden_count, column_width);
+        }
+        canvas.line(cell, &line);
+        let target = Selection::Member(status.client);
+        hits.push(Hit { area: cell, pane: Pane::Clients, target });
     }
-    let per_row = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
-    let (column, room) = (area.width / per_row, usize::from(per_row));
-    // If the row is too narrow for every client and monitor, and none of them shows a problem, list
-    // only the clients.
-    let all_healthy = statuses
+}
+
+/// Decides which statuses are shown if there are more than columns. If all is well, drops the
+/// monitors. Otherwise, or if there are still too many, sorts the most important first: monitors,
+/// then failing clients, then waiting clients.
+fn prioritise(statuses: &mut Vec<ClientStatus>, column_count: usize) {
+    // A status's style gives its severity: `Failure` for a bad or overdue request, `Active` for a
+    // monitor's alarm, and `Text` for a request that is waiting.
+    let has_problem = statuses
         .iter()
-        .all(|statuses| !matches!(statuses.style, StyleRole::Failure | StyleRole::Active));
-    if statuses.len() > room && all_healthy {
-        statuses.retain(|statuses| !matches!(statuses.client, Address::Monitor(_)));
+        .any(|status| matches!(status.style, StyleRole::Failure | StyleRole::Active));
+    if statuses.len() > column_count && !has_problem {
+        statuses.retain(|status| !matches!(status.client, Address::Monitor(_)));
     }
-    if statuses.len() > room {
-        statuses.order_by_key(|statuses| match (statuses.client, statuses.style) {
+    if statuses.len() > column_count {
+        statuses.sort_by_key(|status| match (status.client, status.style) {
             (Address::Monitor(_), _) => 0,
             (_, StyleRole::Failure) => 1,
             (_, StyleRole::Text) => 2,
             _ => 3,
         });
     }
-    let more = statuses.len().saturating_sub(room);
-    for (place, statuses) in (0..).zip(statuses.into_iter().take(room)) {
-        let at = Rect { x: area.x + place * column, width: column.saturating_sub(1), ..area };
-        let name = options.theme.tell(statuses.client.to_string()).into_owned();
-        let name = match statuses.client {
-            Address::Monitor(_) => "monitor: ".to_owned(),
-            _ if summary.flow.is_some() => format!("{name} "),
-            _ => format!("client {name} "),
-        };
-        let room = usize::from(at.width).saturating_sub(name.width());
-        let text = if statuses.text.width() <= room { statuses.text } else { statuses.brief };
-        let mut line = vec![(StyleRole::Title, name), (statuses.style, text)];
-        if place + 1 == per_row && more > 0 {
-            let wide: usize = line.iter().map(|(_, text)| text.width()).sum();
-            let others = format!(", {more} more");
-            if wide + others.len() < usize::from(column) {
-                line.push((StyleRole::Muted, others));
-            } else {
-                line = vec![(StyleRole::Muted, format!("and {} more", more + 1))];
-            }
-        }
-        canvas.line(at, &line);
-        hits.push(Hit {
-            area: at,
-            pane: Pane::Clients,
-            target: Selection::Member(statuses.client),
-        });
+}
+
+/// Returns the text before a status, such as "client c1 ". `Theme::tell` replaces addresses with
+/// display names.
+fn label(client: Address, summary: &RunSummary<'_>, options: &ViewOptions<'_>) -> String {
+    let name = options.theme.tell(client.to_string());
+    match client {
+        Address::Monitor(_) => "monitor: ".to_owned(),
+        _ if summary.has_service_graph() => format!("{name} "),
+        _ => format!("client {name} "),
     }
+}
+
+/// Appends the number of hidden statuses to the last one. If both do not fit, hides that one too.
+fn with_hidden_count(mut line: Spans, hidden_count: usize, column_width: u16) -> Spans {
+    let line_width: usize = line.iter().map(|(_, text)| text.width()).sum();
+    let suffix = format!(", {hidden_count} more");
+    if line_width + suffix.len() >= usize::from(column_width) {
+        return vec![(StyleRole::Muted, format!("and {} more", hidden_count + 1))];
+    }
+    line.push((StyleRole::Muted, suffix));
+    line
 }

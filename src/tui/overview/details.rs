@@ -1,21 +1,25 @@
-//! The details view: the cluster, the selected node and the events, above the lanes.
+//! The details view, which divides the screen into panes: the cluster, the selected node and the
+//! events, above the timeline of faults, errors and failures.
+//!
+//! Most panes are in `tui::views`. The two here reuse the overview's drawings: `Grid` is the
+//! cluster, and `Chain` is the *lane chart*, in which each fault, error and failure has a row of
+//! bars on one time axis.
 
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::summary::RunSummary;
 use super::{RowAllocator, cluster, draw_topology, lane_chart};
 use crate::causes::attribution::Blames;
-use crate::lab::Origin;
-use crate::tui::widgets::cells;
-
+use crate::lab::{Origin, Session};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use crate::tui::views::{
     clients, cluster_title, diagnostic_log, draw_pane_border, events, inspector,
     messages_in_flight, pane_layout, timeline, too_small,
 };
 use crate::tui::widgets::assessment_text;
-
+use crate::tui::widgets::cells;
 use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::styled_row::{Row, first_fit};
 use crate::tui::widgets::theme::StyleRole;
@@ -58,20 +62,27 @@ impl View for Grid {
         let note =
             Row::new(options.theme).say(StyleRole::Muted, format!(" {} ", cluster_title(run)));
         let remaining = draw_pane_border(self, &note, options, area, buf);
-        let (summary, mut rows) = (RunSummary::read(run), RowAllocator { remaining });
-        let spare =
-            remaining.height.saturating_sub(cluster::min_height(run.scene.nodes.len()).max(2));
-        let messages = rows.bottom(spare.min(MESSAGE_ROWS));
-        let target = if let Selection::Member(who) = options.target { Some(who) } else { None };
-        let at = rows.remaining;
-        if at.is_empty() {
+
+        // The cluster gets its minimum height first. The list of messages takes only spare rows.
+        let mut rows = RowAllocator { remaining };
+        let cluster_height = cluster::min_height(run.scene.nodes.len()).max(2);
+        let spare_rows = remaining.height.saturating_sub(cluster_height);
+        let messages_area = rows.bottom(spare_rows.min(MESSAGE_ROWS));
+        let cluster_area = rows.remaining;
+        if cluster_area.is_empty() {
             return;
         }
-        let mut drawn = Vec::new();
-        draw_topology(&summary, options, target, at, buf, &mut drawn);
+
+        let target = match options.target {
+            Selection::Member(address) => Some(address),
+            _ => None,
+        };
+        let summary = RunSummary::read(run);
+        let mut cluster_hits = Vec::new();
+        draw_topology(&summary, options, target, cluster_area, buf, &mut cluster_hits);
         // The clients are selected in their own pane.
-        hits.extend(drawn.into_iter().filter(|hit| hit.pane == Pane::Grid));
-        messages_in_flight::draw(run, options, messages, buf, hits);
+        hits.extend(cluster_hits.into_iter().filter(|hit| hit.pane == Pane::Grid));
+        messages_in_flight::draw(run, options, messages_area, buf, hits);
     }
 }
 
@@ -100,6 +111,7 @@ impl View for Chain {
     }
 }
 
+/// Draws the lane chart, with a pane border if there is a row to spare for one.
 fn draw_lanes(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -109,23 +121,25 @@ fn draw_lanes(
 ) {
     let mut area = area.intersection(buf.area);
     if area.height > lane_chart::HEIGHT_MIN {
-        let note = notices(summary).map(|it| format!(" {it} ")).unwrap_or_default();
+        let note = detection_note(summary).unwrap_or_default();
         let note = Row::new(options.theme).say(StyleRole::Muted, note);
         area = draw_pane_border(&Chain, &note, options, area, buf);
     }
-    lane_chart::draw(summary, summary.moment.session, options, area, buf, hits);
+    lane_chart::draw(summary, summary.session(), options, area, buf, hits);
 }
 
-/// Says which node and whether a monitor noticed the newest fault, and how soon.
-fn notices(summary: &RunSummary<'_>) -> Option<String> {
-    let fault = summary.assessment.fault()?;
-    let notices = fault.noticed_by_node().into_iter().chain(fault.noticed_by_monitor());
-    let notices = notices.map(|noticed| {
-        let doubt = if noticed.is_ambiguous { "perhaps " } else { "" };
-        format!("{doubt}{} after {}", noticed.by, assessment_text::delay(fault, noticed))
+/// Returns the text for the pane's border: which node and monitor noticed the newest fault, and
+/// how soon.
+fn detection_note(summary: &RunSummary<'_>) -> Option<String> {
+    let assessed = summary.assessment.fault()?;
+    let detections = [assessed.noticed_by_node(), assessed.noticed_by_monitor()];
+    let mut descriptions = detections.into_iter().flatten().map(|detection| {
+        let doubt = if detection.is_ambiguous { "perhaps " } else { "" };
+        format!("{doubt}{} after {}", detection.by, assessment_text::delay(assessed, detection))
     });
-    let who = notices.reduce(|node, monitor| format!("{node}, {monitor}"));
-    Some(format!("{} noticed by {}", fault.fault.id, who.as_deref().unwrap_or("no other node")))
+    let listed = descriptions.join(", ");
+    let observers = if listed.is_empty() { "no other node" } else { &listed };
+    Some(format!(" {} noticed by {observers} ", assessed.fault.id))
 }
 
 /// Returns the view of a pane.
@@ -157,10 +171,12 @@ pub fn draw_one(
     Details { run, blames: Blames::new(), zoomed: Some(pane) }.draw(options, area, buf, hits);
 }
 
+/// The input of the details view.
 pub(crate) struct Details<'a> {
     pub run: &'a RunView<'a>,
+    /// What reruns without each fault have shown about its effect.
     pub blames: Blames,
-    /// The pane that has the whole area.
+    /// The pane that has the whole area, or `None` to show every pane that fits.
     pub zoomed: Option<Pane>,
 }
 
@@ -180,50 +196,62 @@ impl Details<'_> {
         if pane_layout::too_small(area) {
             return too_small(options.theme, area, buf);
         }
+
         draw_title_bar(self.run, options, pane_layout::title(area), buf);
         let panes = match self.zoomed {
             Some(pane) => vec![(pane, Rect { y: area.y + 1, height: area.height - 1, ..area })],
             None => pane_layout::panes(area, options.focus),
         };
-        for (pane, place) in panes {
-            hits.push(Hit { area: place, pane, target: Selection::Nothing });
+        for (pane, pane_area) in panes {
+            hits.push(Hit { area: pane_area, pane, target: Selection::Nothing });
             if pane == Pane::Chain {
+                // `View::render` has no parameter for the results of reruns, so bypass it.
                 let summary = RunSummary::read(self.run).with_blames(self.blames.clone());
-                draw_lanes(&summary, options, place, buf, hits);
+                draw_lanes(&summary, options, pane_area, buf, hits);
             } else {
-                view(pane).render(self.run, options, place, buf, hits);
+                view(pane).render(self.run, options, pane_area, buf, hits);
             }
         }
         options.theme.finish(area, buf);
     }
 }
 
-/// Draws the title bar: the scenario, branch, seed and playback state.
+/// Draws the title bar: the scenario on the left, and the playback state on the right.
 fn draw_title_bar(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
-    let session = run.session;
+    let status = playback_status(run.session, options);
+    let left_width = usize::from(area.width).saturating_sub(status.width() + 1);
+
     // Show the scenario's title until the user injects a fault, and then the protocol and cluster
     // size. The title describes only the scripted faults, so it would be misleading.
-    let is_changed = run.faults.iter().any(|(fault, _)| fault.origin == Origin::Hand);
-    let mut state = Row::new(options.theme);
-    if session.branch() != "main" {
-        state.add(StyleRole::Muted, format!("{}  ", session.branch().to_owned()));
+    let has_user_fault = run.faults.iter().any(|(fault, _)| fault.origin == Origin::Hand);
+    // `first_fit` picks from these alternatives. The empty one is used if no title fits.
+    let mut titles = vec![cluster_title(run), String::new()];
+    if !has_user_fault {
+        titles.insert(0, run.session.scenario().title.clone());
     }
-    state.add(StyleRole::Text, format!("t = {}  ", instant(session.clock())));
-    state.add(StyleRole::Muted, format!("seed {}  ", session.seed()));
-    match (session.in_past(), options.pace.running) {
-        (true, true) => state.add(StyleRole::Past, " PAST, running "),
-        (true, false) => state.add(StyleRole::Past, " PAST "),
-        (false, true) => state.add(StyleRole::Healthy, "► running"),
-        (false, false) => state.add(StyleRole::Title, "paused"),
-    }
-    let left = usize::from(area.width).saturating_sub(state.width() + 1);
-    let own = (!is_changed).then(|| session.scenario().title.clone());
+
     let row = Row::new(options.theme).say(StyleRole::Accent, "faultlab ");
-    let titles = own.into_iter().chain([cluster_title(run), String::new()]);
-    let title =
-        first_fit(titles.map(|it| options.theme.tell(it)), left.saturating_sub(row.width()));
-    row.say(StyleRole::Title, title).draw(Rect { width: left as u16, ..area }, buf);
-    state.draw_right(area, 0, buf);
+    let title_width = left_width.saturating_sub(row.width());
+    let title = first_fit(titles.into_iter().map(|title| options.theme.tell(title)), title_width);
+    row.say(StyleRole::Title, title).draw(Rect { width: left_width as u16, ..area }, buf);
+    status.draw_right(area, 0, buf);
+}
+
+/// Returns the branch, clock and seed, and whether the run is playing.
+fn playback_status<'a>(session: &Session, options: &ViewOptions<'a>) -> Row<'a> {
+    let mut status = Row::new(options.theme);
+    if session.branch() != "main" {
+        status.add(StyleRole::Muted, format!("{}  ", session.branch()));
+    }
+    status.add(StyleRole::Text, format!("t = {}  ", instant(session.clock())));
+    status.add(StyleRole::Muted, format!("seed {}  ", session.seed()));
+    match (session.in_past(), options.pace.running) {
+        (true, true) => status.add(StyleRole::Past, " PAST, running "),
+        (true, false) => status.add(StyleRole::Past, " PAST "),
+        (false, true) => status.add(StyleRole::Healthy, "► running"),
+        (false, false) => status.add(StyleRole::Title, "paused"),
+    }
+    status
 }
 
 #[cfg(test)]

@@ -8,11 +8,12 @@ use crate::lessons::glossary::Term;
 use crate::tui::input::action;
 
 /// How many failure classes are drawn as nested boxes, each class including the next (Byzantine
-/// down to crash-stop). They are the first entries of `PROFILES`.
+/// down to crash-stop). They are the first entries of `DESCRIPTIONS`.
 pub(super) const NESTED_CLASS_COUNT: usize = 5;
 
 /// The description of one failure class: its symptoms, detection, remedies and an example.
 pub(super) struct ClassDescription {
+    /// The key that injects this class in the lab. It also identifies the class.
     pub(super) digit: char,
     /// Name of the glossary entry that defines this failure class.
     term: &'static str,
@@ -46,7 +47,7 @@ const CRISTIAN_CITATION: &str = "Cristian, CACM 1991";
 
 /// The failure classes in screen order: first those drawn as nested boxes, from the outermost in,
 /// then the others.
-pub(super) static PROFILES: [ClassDescription; 9] = [
+pub(super) static DESCRIPTIONS: [ClassDescription; 9] = [
     ClassDescription {
         digit: '6',
         term: "Byzantine failure",

@@ -2,6 +2,10 @@
 //!
 //! From here the user can inject a class into a live cluster, or open its lesson or an incident
 //! that shows it. The screen's table shows the same cells as the tolerance table.
+//!
+//! The focus is either on the classes or on the table of protocols. The selected class is also the
+//! table's selected column, so only the row is stored separately. Each class is identified by the
+//! digit key that injects it.
 
 mod class_descriptions;
 mod lesson_diagram;
@@ -11,13 +15,12 @@ mod view;
 pub(in crate::tui) use lesson_diagram::{draw_overview, overview_height};
 pub(in crate::tui) use tour::ClassTour;
 
-use self::class_descriptions::{ClassDescription, NESTED_CLASS_COUNT, PROFILES};
+use self::class_descriptions::{ClassDescription, DESCRIPTIONS, NESTED_CLASS_COUNT};
 use super::{BoardRequest, tolerance_cells};
 use crate::experiments::tolerance;
 use crate::experiments::tolerance::{Cell, Strength};
 use crate::faults::describe;
 use crate::lab::Origin;
-use crate::sim::collections::Sort;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
@@ -25,7 +28,7 @@ use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::screen::Offer;
 
 /// The command that moves the focus between the classes and the table.
-const SWITCH: Command = Command::Action(Action::NextPane);
+const SWITCH_FOCUS: Command = Command::Action(Action::NextPane);
 
 /// The protocols listed first in the table of protocols and failure classes: one from each protocol
 /// family.
@@ -34,7 +37,7 @@ const FEATURED_PROTOCOLS: [&str; 4] = ["raft", "pbft", "two-phase-commit", "goss
 /// The state of the taxonomy screen.
 #[derive(Debug)]
 pub struct Taxonomy {
-    /// The selected failure class, as an index into `PROFILES`.
+    /// The selected failure class, as an index into `DESCRIPTIONS`.
     selected: usize,
     /// The selected row in the table of protocols, or `None` while the list of failure classes has
     /// the focus.
@@ -45,20 +48,19 @@ impl Taxonomy {
     /// Creates the taxonomy screen with the failure class that the user last injected selected, or
     /// crash-stop if there is none.
     pub(in crate::tui) fn new(lab: Option<&Lab>) -> Taxonomy {
-        let faults = lab.into_iter().flat_map(|lab| &lab.faults);
-        let last = faults.rev().find(|(fault, _)| fault.origin == Origin::Hand);
-        let class = last.map(|(fault, _)| describe::class(&fault.spec).name);
-        let selected = PROFILES.iter().position(|it| Some(it.class().name) == class);
-        Taxonomy { selected: selected.unwrap_or(NESTED_CLASS_COUNT - 1), selected_row: None }
+        // Crash-stop is the innermost, and so the last, of the nested classes.
+        let crash_stop = NESTED_CLASS_COUNT - 1;
+        let selected = lab.and_then(last_injected_class).unwrap_or(crash_stop);
+        Taxonomy { selected, selected_row: None }
     }
 
-    fn profile(&self) -> &'static ClassDescription {
-        &PROFILES[self.selected]
+    fn description(&self) -> &'static ClassDescription {
+        &DESCRIPTIONS[self.selected]
     }
 
     /// Returns the index of the table column of the selected failure class.
     pub(super) fn column(&self) -> usize {
-        tolerance::classes().position(|class| class.digit == self.profile().digit).unwrap_or(0)
+        tolerance::classes().position(|class| class.digit == self.description().digit).unwrap_or(0)
     }
 
     /// Returns the selected cell, if the table has the focus.
@@ -68,7 +70,8 @@ impl Taxonomy {
 
     /// Selects a failure class by its index in screen order.
     pub(in crate::tui) fn select(&mut self, index: usize) {
-        (self.selected, self.selected_row) = (index.min(PROFILES.len() - 1), None);
+        self.selected = index.min(DESCRIPTIONS.len() - 1);
+        self.selected_row = None;
     }
 
     pub(super) fn move_selection(&mut self, direction: Arrow) {
@@ -83,9 +86,9 @@ impl Taxonomy {
             // The table's columns are ordered by each class's digit key, so the neighbouring column
             // is the class with the next or previous digit.
             (Some(_), Arrow::Left | Arrow::Right) => {
-                let digit = self.profile().digit as u8;
-                let digit = if direction == Arrow::Left { digit - 1 } else { digit + 1 };
-                self.selected = class_index(char::from(digit)).unwrap_or(self.selected);
+                let digit = self.description().digit as u8;
+                let neighbour = if direction == Arrow::Left { digit - 1 } else { digit + 1 };
+                self.selected = class_index(char::from(neighbour)).unwrap_or(self.selected);
             }
         }
     }
@@ -99,34 +102,35 @@ impl Taxonomy {
     pub(super) fn offers(&self) -> Vec<Offer> {
         let other = if self.selected_row.is_some() { "classes" } else { "tolerance" };
         let mut offers = vec![
-            Offer::new(&[SWITCH], other, "Switches between the classes and the table."),
+            Offer::new(&[SWITCH_FOCUS], other, "Switches between the classes and the table."),
             Offer::of(Command::ClassLesson, "lesson"),
         ];
-        offers.extend(self.profile().incident.map(|_| Offer::of(Command::OpenIncident, "outage")));
+        if self.description().incident.is_some() {
+            offers.push(Offer::of(Command::OpenIncident, "outage"));
+        }
         offers
     }
 
     /// Handles a command, or returns `None` if it has no special meaning on the taxonomy screen.
     pub(super) fn handle(&mut self, command: Command) -> Option<BoardRequest> {
-        let profile = self.profile();
+        let description = self.description();
         match command {
             Command::Action(Action::Class(digit)) => {
                 self.selected = class_index(digit).unwrap_or(0);
             }
-            SWITCH | Command::BACK if self.selected_row.is_some() => self.selected_row = None,
-            SWITCH => self.selected_row = Some(0),
+            // If the table has the focus, either command returns it to the classes.
+            SWITCH_FOCUS | Command::BACK if self.selected_row.is_some() => self.selected_row = None,
+            SWITCH_FOCUS => self.selected_row = Some(0),
             Command::ClassLesson => {
-                return Some(BoardRequest::OpenRun(builtin_content::open_example(
-                    &profile.term().see,
-                )));
+                let lesson = builtin_content::open_example(&description.term().see);
+                return Some(BoardRequest::OpenRun(lesson));
             }
             Command::OpenIncident => {
-                return Some(match profile.incident {
+                return Some(match description.incident {
                     Some(name) => BoardRequest::OpenRun(builtin_content::open_incident(name)),
                     None => BoardRequest::Notify("No built-in outage shows this class."),
                 });
             }
-
             _ => return None,
         }
         Some(BoardRequest::Nothing)
@@ -137,21 +141,28 @@ impl Taxonomy {
     pub(super) fn open(&self) -> BoardRequest {
         match self.selected_row {
             Some(_) => tolerance_cells::open(self.selected_cell()),
-            None => BoardRequest::Inject(self.profile().digit),
+            None => BoardRequest::Inject(self.description().digit),
         }
     }
+}
+
+/// Returns the index in `DESCRIPTIONS` of the class of the last fault that the user injected.
+fn last_injected_class(lab: &Lab) -> Option<usize> {
+    let (fault, _) = lab.faults.iter().rfind(|(fault, _)| fault.origin == Origin::Hand)?;
+    let class = describe::class(&fault.spec);
+    DESCRIPTIONS.iter().position(|description| description.class().name == class.name)
 }
 
 /// Lists the protocols in the order of the table's rows.
 fn protocols() -> Vec<&'static str> {
     let mut protocols: Vec<&str> = tolerance::protocols().map(|entry| entry.name).collect();
-    protocols.order_by_key(|protocol| protocol_rank(protocol));
+    protocols.sort_by_key(|protocol| protocol_rank(protocol));
     protocols
 }
 
-/// Returns the index in `PROFILES` of the failure class bound to this digit key.
+/// Returns the index in `DESCRIPTIONS` of the failure class bound to this digit key.
 fn class_index(digit: char) -> Option<usize> {
-    PROFILES.iter().position(|profile| profile.digit == digit)
+    DESCRIPTIONS.iter().position(|description| description.digit == digit)
 }
 
 /// Returns a protocol's sort rank in the table. Those in `FEATURED_PROTOCOLS` come first, in that

@@ -1,9 +1,13 @@
-//! The nine failure classes as a part of the 30-minute path, in which Enter leads from one to the next.
+//! A tour of the nine failure classes, in which Enter leads from one class to the next.
+//!
+//! The tour is part of the *30-minute path*, a short route through the course. It reuses the
+//! taxonomy screen, without its table.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{Taxonomy, class_index};
+use crate::lessons::course::player::StepCount;
 use crate::lessons::short_path::{PROGRESS_NAME, Stop};
 use crate::tui::boards::BoardRequest;
 use crate::tui::input::action::{Action, Arrow};
@@ -20,51 +24,54 @@ const TITLE: &str = "The nine failure classes";
 /// The digits of the nested classes from the inside out, and then those of the others.
 const ORDER: [char; 9] = ['1', '2', '3', '4', '6', '5', '7', '8', '9'];
 const INJECT: Command = Command::Action(Action::Run);
-/// More rows would leave the panel half empty.
+/// Maximum height of the classes and the panel. More rows would leave the panel half empty.
 const ROWS_MAX: u16 = 27;
 
+/// The screen of the tour. The taxonomy's selection is the current class.
 #[derive(Debug)]
 pub(in crate::tui) struct ClassTour {
     taxonomy: Taxonomy,
 }
 
 impl ClassTour {
-    /// Begins at the class with this place in the tour's order.
-    pub fn at(place: usize) -> ClassTour {
+    /// Begins at the class at this index in `ORDER`.
+    pub fn at(position: usize) -> ClassTour {
         let mut taxonomy = Taxonomy::new(None);
-        taxonomy.select(class_index(ORDER[place.min(ORDER.len() - 1)]).unwrap_or(0));
+        taxonomy.select(class_index(ORDER[position.min(ORDER.len() - 1)]).unwrap_or(0));
         ClassTour { taxonomy }
     }
 
-    fn place(&self) -> usize {
-        ORDER.iter().position(|digit| *digit == self.taxonomy.profile().digit).unwrap_or(0)
+    fn position(&self) -> usize {
+        ORDER.iter().position(|digit| *digit == self.taxonomy.description().digit).unwrap_or(0)
     }
 
-    /// Returns the parts of the class's description that use other terms.
-    fn text(&self) -> String {
-        let class = self.taxonomy.profile();
+    /// Returns the parts of the class's description whose terms the glossary should explain.
+    fn glossary_text(&self) -> String {
+        let class = self.taxonomy.description();
         let definition = &class.term().definition;
         [definition, class.clients_see, class.detected_by, class.missed_by, class.remedies]
             .join(" ")
     }
 
     fn is_at_last(&self) -> bool {
-        self.place() + 1 == ORDER.len()
+        self.position() + 1 == ORDER.len()
     }
 
-    fn go_on(&mut self, context: &Context<'_>) -> Vec<Request> {
+    /// Moves to the next class and saves the progress, or continues the path after the last class.
+    fn advance(&mut self, context: &Context<'_>) -> Vec<Request> {
         if self.is_at_last() {
             return vec![Request::Close, Request::Path(Stop::LastLesson)];
         }
-        *self = ClassTour::at(self.place() + 1);
-        match (context.options.keep)(PROGRESS_NAME, &Stop::Class(self.place()).progress()) {
+        *self = ClassTour::at(self.position() + 1);
+        let save_progress = &context.options.keep;
+        match save_progress(PROGRESS_NAME, &Stop::Class(self.position()).progress()) {
             Ok(()) => Vec::new(),
             Err(reason) => say(reason),
         }
     }
 
     /// Carries out a command that means the same as on the taxonomy screen.
-    fn pass_on(&mut self, command: Command) -> Option<Vec<Request>> {
+    fn delegate(&mut self, command: Command) -> Option<Vec<Request>> {
         Some(match self.taxonomy.handle(command)? {
             BoardRequest::OpenRun(Ok(start)) => vec![Request::Open(start)],
             BoardRequest::OpenRun(Err(reason)) => say(reason),
@@ -81,23 +88,25 @@ impl Screen for ClassTour {
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match command {
-            Command::OPEN => return Some(self.go_on(context)),
-            Command::Glossary => return Some(vec![Request::Glossary(self.text())]),
+            Command::OPEN => return Some(self.advance(context)),
+            Command::Glossary => return Some(vec![Request::Glossary(self.glossary_text())]),
             Command::BACK => return Some(vec![Request::Close]),
             INJECT | Command::OpenLab => {
                 let back =
                     format!("{} returns to the classes.", context.hints().name(Command::BACK));
                 return Some(vec![
-                    Request::Inject(self.taxonomy.profile().digit),
-                    Request::Say(back),
+                    Request::Inject(self.taxonomy.description().digit),
+                    Request::Notify(back),
                 ]);
             }
-            Command::StepBack if self.place() == 0 => return Some(say("This is the first class.")),
-            Command::StepBack => *self = ClassTour::at(self.place() - 1),
+            Command::StepBack if self.position() == 0 => {
+                return Some(say("This is the first class."));
+            }
+            Command::StepBack => *self = ClassTour::at(self.position() - 1),
             Command::UP => self.taxonomy.move_selection(Arrow::Up),
             Command::DOWN => self.taxonomy.move_selection(Arrow::Down),
             Command::Action(Action::Class(_)) | Command::ClassLesson | Command::OpenIncident => {
-                return self.pass_on(command);
+                return self.delegate(command);
             }
             _ => return None,
         }
@@ -120,20 +129,27 @@ impl Screen for ClassTour {
     ) -> usize {
         let page = page::area(area);
         let mut canvas = Canvas { buf, theme: context.theme, area: page };
-        page::draw_header(TITLE, (self.place() + 1, ORDER.len()), page, &mut canvas);
-        let below = split_top(page, 1 + page::gap(page)).1;
-        // The panel names the other keys, and a newcomer needs the glossary's.
-        let mut needed = context.key_hints(&context.own_offers());
+        let steps = StepCount { reached: self.position() + 1, total: ORDER.len() };
+        page::draw_header(TITLE, steps, page, &mut canvas);
+        let (_, below_header) = split_top(page, 1 + page::gap(page));
+
+        // Always show the first key hint, and the others only if they fit. The panel already names
+        // other keys, and a newcomer needs the space for the key of the glossary.
+        let mut needed = context.key_hints(&context.screen_offers());
         let optional = needed.split_off(needed.len().min(1));
-        let rest = Footer::new(context, needed, optional).draw(context, below, canvas.buf, drawn);
+        let footer = Footer::new(context, needed, optional);
+        let above_footer = footer.draw(context, below_header, canvas.buf, drawn);
         let notice = page::notice_rows(context.toast, page.width);
-        let body = split_top(page::draw_last_rows(&notice, rest, &mut canvas), ROWS_MAX).0;
+        let above_notice = page::draw_last_rows(&notice, above_footer, &mut canvas);
+
+        let (body, _) = split_top(above_notice, ROWS_MAX);
         self.taxonomy.draw_classes_and_panel(context, INJECT, body, buf, drawn);
+        // The tour does not scroll, so it reports no hidden rows.
         0
     }
 
-    fn aloud(&self) -> String {
-        let term = self.taxonomy.profile().term();
+    fn screen_reader_text(&self) -> String {
+        let term = self.taxonomy.description().term();
         format!("{}: {}", term.name, term.definition)
     }
 }
@@ -144,18 +160,19 @@ impl Commands for ClassTour {
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        // After the last class, the path continues with its last lesson, on the Facebook outage.
         let next = if self.is_at_last() { "next: Facebook 2021" } else { "next class" };
-        let injects = "Injects this class into a live cluster. Esc returns.";
+        let inject_help = "Injects this class into a live cluster. Esc returns.";
         let mut offers = vec![
             Offer::new(&[Command::OPEN], next, "Goes on along the 30-minute path."),
-            Offer::new(&[INJECT], "inject", injects),
+            Offer::new(&[INJECT], "inject", inject_help),
             Offer::new(&CLASSES, "choose", "Shows that class."),
             Offer::of(Command::ClassLesson, "lesson"),
-            Offer::new(&[Command::OpenLab], "lab", injects),
+            Offer::new(&[Command::OpenLab], "lab", inject_help),
             Offer::new(&[Command::StepBack], "back", "Goes back one class."),
             Offer::new(&[Command::BACK], "leave", "Leaves the path. Your place is saved."),
         ];
-        if self.taxonomy.profile().incident.is_some() {
+        if self.taxonomy.description().incident.is_some() {
             offers.push(Offer::of(Command::OpenIncident, "outage"));
         }
         offers

@@ -1,79 +1,119 @@
-//! A large cluster: one glyph per node, at a fixed position inside its zone's frame, and the
-//! messages between them.
+//! A large cluster: one glyph per node, at a fixed position inside its zone's box, and the messages
+//! between them.
+//!
+//! `Squares` chooses each node's glyph, such as `●` for the leader. Each node gets a *cell* of the
+//! grid, which is as large as the area allows, so that messages have room between the nodes.
+//!
+//! The protocol's *diagram* is its own view of the run: a table, a curve, or a *mark* (a glyph) for
+//! each node. It has a title, a *caption* on what it shows now, and a *rule* of the protocol that
+//! explains it. The *key row* explains the messages. With a diagram of marks, the parts are:
+//!
+//! ```text
+//! title
+//! ╭─ zone a ─────────╮ ╭─ zone b ─────────╮
+//! │ ●n1   ■n3   ■n5  │ │ ■n2   ╳n4   ■n6  │
+//! ╰──────────────────╯ ╰──────────────────╯
+//! caption
+//! rule
+//! legend: the number of nodes with each glyph
+//! key row
+//! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Rect, Size};
 
+use super::diagram::Mode;
 use super::partition::Partition;
-use super::{Frame, diagram, fences, grid_traffic};
-use crate::lab::FaultStatus;
+use super::{Frame, diagram, fences, grid_traffic, unhealed_faults};
 use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
 use crate::oracles::Subject;
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
+use crate::sim::{Address, Domain, NodeSnapshot, ProcessState, Role, WorldSnapshot};
 use crate::tui::overview::RowAllocator;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::widgets::canvas::BorderStyle;
+use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::event_glyphs::are_equals;
 use crate::tui::widgets::paragraphs::{wrap_pieces, wrapped};
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Candidate cell sizes per node as (width, height), largest first. Only the widest cells show the
-/// node's name.
-const SIZES: [(u16, u16); 14] = [
-    (18, 7),
-    (17, 5),
-    (14, 5),
-    (11, 4),
-    (10, 3),
-    (7, 3),
-    (7, 2),
-    (6, 2),
-    (4, 2),
-    (3, 2),
-    (6, 1),
-    (3, 1),
-    (2, 1),
-    (1, 1),
+/// The sizes that a node's cell can have, largest first.
+const CELL_SIZES: [Size; 14] = [
+    Size::new(18, 7),
+    Size::new(17, 5),
+    Size::new(14, 5),
+    Size::new(11, 4),
+    Size::new(10, 3),
+    Size::new(7, 3),
+    Size::new(7, 2),
+    Size::new(6, 2),
+    Size::new(4, 2),
+    Size::new(3, 2),
+    Size::new(6, 1),
+    Size::new(3, 1),
+    Size::new(2, 1),
+    Size::new(1, 1),
 ];
-/// The cell width from which a node's name is shown.
-const NAMED_FROM: u16 = 6;
+/// The width of a node's glyph and name, with a gap. A narrower cell shows only the glyph.
+const NAMED_WIDTH: u16 = 6;
+/// The most zones that are drawn side by side.
+const ZONE_COLUMNS_MAX: u16 = 4;
+const ZONE_MIN_WIDTH: u16 = 8;
+/// The columns of a zone's two side borders, and the blank inside each.
+const ZONE_FRAME_WIDTH: u16 = 4;
+/// The least width at which a diagram can be beside the grid.
+const WIDE_MIN_WIDTH: u16 = 76;
+const KEY_ROW_MIN_HEIGHT: u16 = 10;
+/// The least height of a grid that has the protocol's rule beneath it.
+const RULE_MIN_HEIGHT: u16 = 21;
+const LEGEND_GAP: usize = 3;
 
-/// Finding the sides of a partition takes one step for each node and link, so it has this limit.
+/// A partitioned node is drawn between two *walls*, as in `┃■n3 ┃`. Finding the sides of a
+/// partition takes up to nodes × links steps, so the walls are left out above this many.
 const WALL_STEPS_MAX: usize = 50_000;
 
 /// The glyph for a node state, with its legend text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Square {
-    /// Sort order in the legend. Also determines the glyph's colour.
-    rank: u8,
+    category: Category,
     pub glyph: char,
     /// The description of this node state in the legend, such as "crashed".
     pub means: &'static str,
 }
 
+/// Determines a glyph's colour, and its order in the legend.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Category {
+    Prominent,
+    Good,
+    Muted,
+    Bad,
+    Paused,
+    Crashed,
+    Faulty,
+}
+
 impl Square {
-    const fn new(rank: u8, glyph: char, means: &'static str) -> Square {
-        Square { rank, glyph, means }
+    const fn new(category: Category, glyph: char, means: &'static str) -> Square {
+        Square { category, glyph, means }
     }
 
     /// Returns the theme style in which to draw the glyph.
     pub const fn ink(self) -> StyleRole {
-        match self.rank {
-            0 => StyleRole::Title,
-            1 => StyleRole::Leader,
-            2 => StyleRole::Muted,
-            3 => StyleRole::Error,
-            _ => StyleRole::Active,
+        match self.category {
+            Category::Prominent => StyleRole::Title,
+            Category::Good => StyleRole::Leader,
+            Category::Muted => StyleRole::Muted,
+            Category::Bad => StyleRole::Error,
+            Category::Paused | Category::Crashed | Category::Faulty => StyleRole::Active,
         }
     }
 }
 
 /// The mark of a running node that has a fault. It follows the node's glyph if there is room.
-const FAULTY: Square = Square::new(6, '!', "with a fault");
+const FAULTY: Square = Square::new(Category::Faulty, '!', "with a fault");
 
 /// The cluster-wide state needed to choose each node's glyph, such as the leader and the newest
 /// gossip update.
@@ -94,13 +134,14 @@ impl Squares {
     /// Collects the cluster state needed to classify the nodes of this run.
     pub fn of(summary: &RunSummary<'_>) -> Squares {
         let run = summary.moment;
-        let nodes = &run.scene.nodes;
-        let suspected = run.standing.iter().filter_map(|finding| match finding.subject {
+        let active_findings = run.standing;
+        // The running nodes that a failure detector wrongly suspects.
+        let suspected = active_findings.iter().filter_map(|finding| match finding.subject {
             Subject::Pair(_, target) if finding.property == "false suspicion" => Some(target),
             _ => None,
         });
-        let unhealed = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-        let faulty = unhealed.filter_map(|(fault, _)| run.session.targets_of(fault.id)).flatten();
+        let faulty =
+            unhealed_faults(run).filter_map(|fault| run.session.targets_of(fault.id)).flatten();
         Squares {
             faulty: faulty.copied().collect(),
             marks: match summary.diagram.as_ref().map(|diagram| &diagram.body) {
@@ -108,7 +149,7 @@ impl Squares {
                 Some(Body::Curve(curve)) => curve.marks.clone(),
                 _ => Vec::new(),
             },
-            is_leaderless: are_equals(nodes),
+            is_leaderless: are_equals(&run.scene.nodes),
             newest_version: summary.assessment.cluster.newest_update,
             leader: summary.leaders().first().map(|node| node.address),
             suspected: suspected.collect(),
@@ -119,48 +160,55 @@ impl Squares {
     /// protocols, or if there is no update yet.
     pub fn informed(&self, nodes: &[NodeSnapshot]) -> Option<usize> {
         let newest = self.newest_version.filter(|newest| *newest > 0)?;
-        let knows =
+        let is_informed =
             |node: &&NodeSnapshot| node.life == ProcessState::Up && node.glance.epoch >= newest;
-        Some(nodes.iter().filter(knows).count())
+        Some(nodes.iter().filter(is_informed).count())
     }
 
-    /// Chooses the glyph and legend text for a node's state.
+    /// Chooses the glyph and legend text for a node's state. The first of these that applies
+    /// decides: a crash or pause, the diagram's mark, the gossip update, a false suspicion, and the
+    /// leader.
     pub fn square(&self, node: &NodeSnapshot) -> Square {
-        let status = &node.glance;
-        if let Some(Some(Mark { tone, glyph, means })) = self.marks.get(node.address.index())
-            && node.life == ProcessState::Up
-        {
-            let rank = match tone {
-                Tone::Plain => 0,
-                Tone::Good => 1,
-                Tone::Muted => 2,
-                Tone::Bad => 3,
-            };
-            return Square::new(rank, *glyph, means);
+        match node.life {
+            ProcessState::Down => return Square::new(Category::Crashed, '╳', "crashed"),
+            ProcessState::Paused => return Square::new(Category::Paused, '‖', "paused"),
+            ProcessState::Up => {}
         }
-        match (node.life, self.newest_version) {
-            (ProcessState::Down, _) => Square::new(5, '╳', "crashed"),
-            (ProcessState::Paused, _) => Square::new(4, '‖', "paused"),
-            (ProcessState::Up, Some(newest)) if newest == 0 || status.epoch < newest => {
-                Square::new(2, '□', "without the update")
-            }
-            (ProcessState::Up, Some(_)) if status.role == Role::Spreader => {
-                Square::new(0, '●', "spreading it")
-            }
-            (ProcessState::Up, Some(_)) => Square::new(1, '■', "with the update"),
-            (ProcessState::Up, None) if self.suspected.contains(&node.address) => {
-                Square::new(3, '?', "up, thought down")
-            }
-            (ProcessState::Up, None) if self.is_leaderless => Square::new(1, '■', "running"),
-            (ProcessState::Up, None) if Some(node.address) == self.leader => {
-                Square::new(0, '●', "leader")
-            }
-            (ProcessState::Up, None) if status.role.leads() => Square::new(3, '●', "stale leader"),
-            (ProcessState::Up, None) => match status.leader {
-                Some(leader) if Some(leader) == self.leader => Square::new(1, '■', "following it"),
-                Some(_) => Square::new(3, '□', "following another"),
-                None => Square::new(2, '□', "without a leader"),
-            },
+        if let Some(Some(Mark { tone, glyph, legend: means })) =
+            self.marks.get(node.address.index())
+        {
+            let category = match tone {
+                Tone::Plain => Category::Prominent,
+                Tone::Good => Category::Good,
+                Tone::Muted => Category::Muted,
+                Tone::Bad => Category::Bad,
+            };
+            return Square::new(category, *glyph, means);
+        }
+
+        if let Some(newest_version) = self.newest_version {
+            gossip_square(node, newest_version)
+        } else if self.suspected.contains(&node.address) {
+            Square::new(Category::Bad, '?', "up, thought down")
+        } else if self.is_leaderless {
+            Square::new(Category::Good, '■', "running")
+        } else {
+            self.leadership_square(node)
+        }
+    }
+
+    fn leadership_square(&self, node: &NodeSnapshot) -> Square {
+        let status = &node.glance;
+        if Some(node.address) == self.leader {
+            Square::new(Category::Prominent, '●', "leader")
+        } else if status.role.leads() {
+            Square::new(Category::Bad, '●', "stale leader")
+        } else if status.leader.is_none() {
+            Square::new(Category::Muted, '□', "without a leader")
+        } else if status.leader == self.leader {
+            Square::new(Category::Good, '■', "following it")
+        } else {
+            Square::new(Category::Bad, '□', "following another")
         }
     }
 
@@ -182,168 +230,279 @@ impl Squares {
     }
 }
 
-/// An availability zone's name and the indices of its nodes.
-struct Group {
-    name: String,
-    nodes: Vec<usize>,
+fn gossip_square(node: &NodeSnapshot, newest_version: u64) -> Square {
+    let status = &node.glance;
+    // A gossip node reports its version as its epoch. Version 0 means that there is no update yet.
+    if newest_version == 0 || status.epoch < newest_version {
+        Square::new(Category::Muted, '□', "without the update")
+    } else if status.role == Role::Spreader {
+        Square::new(Category::Prominent, '●', "spreading it")
+    } else {
+        Square::new(Category::Good, '■', "with the update")
+    }
 }
 
 /// Draws the grid with its legend, and the protocol's diagram beside or beneath it.
-pub(super) fn draw_with_diagram(own: Option<&Diagram>, area: Rect, frame: &mut Frame<'_>) {
-    let (summary, nodes) = (frame.summary, frame.summary.moment.scene.nodes.len());
-    let own = own.filter(|own| diagram::fits(own, nodes, area));
-    let is_beside = |own: &&Diagram| area.width >= 76 && !matches!(own.body, Body::Marks(..));
-    let beside =
-        own.filter(is_beside).and_then(|it| Some((it, diagram::arrange(it, nodes, area)?)));
+pub(super) fn draw_with_diagram(diagram: Option<&Diagram>, area: Rect, frame: &mut Frame<'_>) {
+    let node_count = frame.scene().nodes.len();
     let mut rows = RowAllocator { remaining: area };
-    let put = |at: Rect, lines: &[String], style, frame: &mut Frame<'_>| {
-        at.rows().zip(lines).for_each(|(at, line)| _ = frame.canvas.put(at.x, at.y, line, style));
-    };
-    let lines = |text: &str| wrapped(&frame.options.theme.tell(text), area.width.into());
-    let key_at = rows.bottom(u16::from(area.height > 9));
-    if !frame.options.asks {
-        let counts = Squares::of(summary).counts(&summary.moment.scene.nodes);
-        let item = |(it, count): (&Square, &usize)| {
-            vec![
-                (it.ink(), it.glyph.to_string()),
-                (StyleRole::Muted, format!(" {count} {}", it.means)),
-            ]
-        };
-        let measure = |item: &Spans| (3, spans::width(item));
-        let legend = wrap_pieces(counts.iter().map(item), measure, area.width.into(), (0, 0));
-        // A narrow legend has two rows even if it needs one, so that the grid stays in place.
-        let at = rows.bottom(if area.width < 76 { 2 } else { legend.len() as u16 });
-        for (at, items) in at.rows().zip(legend) {
-            frame.canvas.line(at, &items.join(&(StyleRole::Muted, "   ".to_owned())));
-        }
+    let key_area = rows.bottom(u16::from(area.height >= KEY_ROW_MIN_HEIGHT));
+    // The legend's counts could reveal the answer to a lesson's question.
+    if !frame.is_question_open() {
+        draw_legend(&mut rows, frame);
     }
-    match (own, beside) {
-        (_, Some((own, (grid, panel)))) => {
-            let above = Rect { height: rows.remaining.height, ..area };
-            rows.remaining = grid.intersection(above);
-            diagram::draw(own, false, panel.intersection(above), frame);
-        }
-        (Some(own), _) if matches!(own.body, Body::Table(_)) => {
-            diagram::draw(own, true, rows.remaining, frame);
+
+    // The two nodes whose exchange the diagram's caption describes.
+    let mut pair = None;
+    if let Some(diagram) = diagram
+        && diagram::fits(diagram, node_count, area)
+    {
+        if let Body::Marks(_, described_pair) = diagram.body {
+            // The grid itself shows the marks.
+            pair = described_pair;
+            draw_diagram_text(diagram, &mut rows, frame);
+        } else if area.width >= WIDE_MIN_WIDTH
+            && let Some(split) = diagram::arrange(diagram, node_count, area)
+        {
+            let diagram_area = split.diagram.intersection(rows.remaining);
+            diagram::draw(diagram, Mode::WithCluster, diagram_area, frame);
+            rows.remaining = split.cluster.intersection(rows.remaining);
+        } else if let Body::Table(_) = diagram.body {
+            // There is no room for both, and a table takes priority.
+            diagram::draw(diagram, Mode::Standalone, rows.remaining, frame);
             return;
+        } else {
+            draw_diagram_text(diagram, &mut rows, frame);
         }
-        (Some(own), _) => {
-            let [title, caption, rule] = [&own.title, &own.caption, &own.rule].map(|it| lines(it));
-            put(rows.top(1), &title, StyleRole::Title, frame);
-            if rows.remaining.height > 20 {
-                put(rows.bottom(rule.len() as u16), &rule, StyleRole::Muted, frame);
-            }
-            put(rows.bottom(caption.len().max(1) as u16), &caption, StyleRole::Text, frame);
-        }
-        (None, _) => {}
     }
-    let places = draw(rows.remaining, frame);
-    let pair = own.and_then(|own| if let Body::Marks(_, pair) = own.body { pair } else { None });
-    let mut key = grid_traffic::draw(places, pair, rows.remaining, frame);
-    key.notes.extend(fences::note(summary.moment).filter(|_| nodes <= grid_traffic::NODES_MAX));
-    key.has_clients = true;
-    key.draw(key_at, frame);
+
+    let node_areas = draw_grid(rows.remaining, frame);
+    let mut key = grid_traffic::draw(node_areas, pair, rows.remaining, frame);
+    if node_count <= grid_traffic::NODES_MAX {
+        key.notes.extend(fences::note(frame.run()));
+    }
+    key.lists_clients = true;
+    key.draw(key_area, frame);
 }
 
-/// Draws each node as one glyph, inside a frame for its zone. Returns the place of each.
-fn draw(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
-    let (summary, target) = (frame.summary, frame.target);
-    let scene = summary.moment.scene;
-    let mut places = vec![Rect::default(); scene.nodes.len()];
-    let mut zones: SmallMap<String, Vec<usize>> = SmallMap::new();
-    for node in 0..scene.nodes.len() {
-        let place = scene.places.get(node);
-        let zone = place.map_or_else(String::new, |place| place.name(crate::sim::Domain::Zone));
-        zones.entry(zone).or_default().push(node);
+/// Takes rows from the bottom, and counts the nodes in each state there:
+/// `● 1 leader   ╳ 2 crashed`.
+fn draw_legend(rows: &mut RowAllocator, frame: &mut Frame<'_>) {
+    let width = rows.remaining.width;
+    let counts = Squares::of(frame.summary).counts(&frame.scene().nodes);
+    let items = counts.iter().map(|(square, count)| {
+        vec![
+            (square.ink(), square.glyph.to_string()),
+            (StyleRole::Muted, format!(" {count} {}", square.means)),
+        ]
+    });
+    let measure = |item: &Spans| (LEGEND_GAP, spans::width(item));
+    let lines = wrap_pieces(items, measure, width.into(), (0, 0));
+
+    // A narrow legend has two rows even if it needs one, so that the grid stays in place.
+    let height = if width < WIDE_MIN_WIDTH { 2 } else { lines.len() as u16 };
+    for (row, items) in rows.bottom(height).rows().zip(lines) {
+        frame.canvas.line(row, &items.join(&(StyleRole::Muted, " ".repeat(LEGEND_GAP))));
     }
-    let groups: Vec<Group> = zones.into_iter().map(|(name, nodes)| Group { name, nodes }).collect();
-    let squares = Squares::of(summary);
-    let ((wide, high), frames) = lay_out(&groups, area);
-    let is_walled = wide > 1 && scene.nodes.len() * scene.links.len() <= WALL_STEPS_MAX;
-    let partition = if is_walled { Partition::of(summary.moment) } else { Partition::default() };
-    let largest = groups.iter().map(|group| group.nodes.len()).max().unwrap_or(0);
-    let failed = fences::failed_domains(summary.moment);
-    for (group, zone) in groups.iter().zip(frames) {
-        let has_failed = failed.iter().any(|(_, members)| {
-            group.nodes.iter().all(|node| members.contains(&scene.nodes[*node].address))
+}
+
+/// Draws a diagram's title above the grid, and its caption and rule beneath it.
+fn draw_diagram_text(diagram: &Diagram, rows: &mut RowAllocator, frame: &mut Frame<'_>) {
+    let [title, caption, rule] = [&diagram.title, &diagram.caption, &diagram.rule]
+        .map(|text| wrapped(&frame.options.theme.tell(text.as_str()), rows.remaining.width.into()));
+    frame.put_lines(rows.top(1), &title, StyleRole::Title);
+    if rows.remaining.height >= RULE_MIN_HEIGHT {
+        frame.put_lines(rows.bottom(rule.len() as u16), &rule, StyleRole::Muted);
+    }
+    frame.put_lines(rows.bottom(caption.len().max(1) as u16), &caption, StyleRole::Text);
+}
+
+/// An availability zone.
+struct Zone {
+    name: String,
+    /// The indices of its nodes.
+    nodes: Vec<usize>,
+}
+
+fn zones(scene: &WorldSnapshot) -> Vec<Zone> {
+    let mut nodes_by_zone: SmallMap<String, Vec<usize>> = SmallMap::new();
+    for node in 0..scene.nodes.len() {
+        let location = scene.places.get(node);
+        let name = location.map_or_else(String::new, |location| location.name(Domain::Zone));
+        nodes_by_zone.entry(name).or_default().push(node);
+    }
+    nodes_by_zone.into_iter().map(|(name, nodes)| Zone { name, nodes }).collect()
+}
+
+/// Draws each node inside a box for its zone. Returns each node's area, which is empty if it is
+/// hidden.
+fn draw_grid(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
+    let run = frame.run();
+    let nodes = &run.scene.nodes;
+    let zones = zones(run.scene);
+    let Layout { cell, zone_boxes } = Layout::find(&zones, area);
+    let largest_zone = zones.iter().map(|zone| zone.nodes.len()).max().unwrap_or(0);
+    let failed_domains = fences::failed_domains(run);
+
+    // A cell of one column has no room for walls.
+    let shows_walls = cell.width > 1 && nodes.len() * run.scene.links.len() <= WALL_STEPS_MAX;
+    let painter = NodePainter {
+        squares: Squares::of(frame.summary),
+        partition: if shows_walls { Partition::of(run) } else { Partition::default() },
+        target: frame.target,
+        cell_width: cell.width,
+    };
+
+    let mut node_areas = vec![Rect::default(); nodes.len()];
+    for (zone, zone_box) in zones.iter().zip(zone_boxes) {
+        let has_failed = failed_domains.iter().any(|domain| {
+            zone.nodes.iter().all(|&index| domain.nodes.contains(&nodes[index].address))
         });
-        let inks = [StyleRole::Border, StyleRole::Title];
-        let [border, name] = if has_failed { [StyleRole::Active; 2] } else { inks };
-        frame.canvas.draw_box(zone, BorderStyle::Round, border);
-        if !group.name.is_empty() {
-            frame.canvas.put(zone.x + 2, zone.y, &format!(" zone {} ", group.name), name);
+        draw_zone_box(zone, zone_box, has_failed, &mut frame.canvas);
+
+        let slots = node_slots(zone_box, cell, zone.nodes.len() as u16, largest_zone as u16);
+        for (&index, slot) in zone.nodes.iter().zip(slots) {
+            node_areas[index] = painter.draw(&nodes[index], slot, &mut frame.canvas);
+            frame.add_hit(slot.intersection(area), nodes[index].address);
         }
-        let per_row = nodes_per_row(zone.width, wide);
-        let rows = (largest as u16).div_ceil(per_row);
-        let used = (per_row.min(group.nodes.len() as u16) - 1) * wide + wide.min(NAMED_FROM - 1);
-        let left = zone.x + zone.width.saturating_sub(used).div_ceil(2).max(2);
-        let top = zone.y + (zone.height.saturating_sub((rows - 1) * high + 1) / 2).max(1);
-        for (place, node) in (0..).zip(&group.nodes) {
-            let (row, column) = (place / per_row, place % per_row);
-            let at = Rect::new(left + column * wide, top + row * high, wide.min(NAMED_FROM), 1);
-            if at.y + 1 >= zone.bottom() {
+    }
+    node_areas
+}
+
+fn draw_zone_box(zone: &Zone, zone_box: Rect, has_failed: bool, canvas: &mut Canvas<'_>) {
+    let border_style = if has_failed { StyleRole::Active } else { StyleRole::Border };
+    let name_style = if has_failed { StyleRole::Active } else { StyleRole::Title };
+    canvas.draw_box(zone_box, BorderStyle::Round, border_style);
+    if !zone.name.is_empty() {
+        canvas.put(zone_box.x + 2, zone_box.y, &format!(" zone {} ", zone.name), name_style);
+    }
+}
+
+/// Lists the places for a zone's `count` nodes, centred in its box, as far as they fit. The first
+/// row is where that of the largest zone would be.
+fn node_slots(zone_box: Rect, cell: Size, count: u16, largest: u16) -> impl Iterator<Item = Rect> {
+    let per_row = nodes_per_row(zone_box.width, cell.width);
+    // Measure from the first glyph to the last name, without the blank part of the last cells. The
+    // nodes start at least inside the border and, on the left, one blank column.
+    let used_width = (per_row.min(count) - 1) * cell.width + cell.width.min(NAMED_WIDTH - 1);
+    let used_height = (largest.div_ceil(per_row) - 1) * cell.height + 1;
+    let left = zone_box.x + zone_box.width.saturating_sub(used_width).div_ceil(2).max(2);
+    let top = zone_box.y + (zone_box.height.saturating_sub(used_height) / 2).max(1);
+
+    (0..count)
+        .map(move |index| {
+            let x = left + (index % per_row) * cell.width;
+            let y = top + (index / per_row) * cell.height;
+            Rect::new(x, y, cell.width.min(NAMED_WIDTH), 1)
+        })
+        .take_while(move |slot| slot.y + 1 < zone_box.bottom())
+}
+
+/// Returns how many cells fit side by side in a zone's box. The last needs no gap after it.
+fn nodes_per_row(box_width: u16, cell_width: u16) -> u16 {
+    let inner_width = box_width.saturating_sub(ZONE_FRAME_WIDTH);
+    let gap = cell_width.saturating_sub(NAMED_WIDTH - 1);
+    ((inner_width + gap) / cell_width).max(1)
+}
+
+struct NodePainter {
+    squares: Squares,
+    partition: Partition,
+    /// The target of the user's next fault, which is highlighted.
+    target: Option<Address>,
+    cell_width: u16,
+}
+
+impl NodePainter {
+    /// Draws a node's glyph and name, walls if it is partitioned, and a mark if it has a fault.
+    /// Returns the area used.
+    fn draw(&self, node: &NodeSnapshot, slot: Rect, canvas: &mut Canvas<'_>) -> Rect {
+        let square = self.squares.square(node);
+        let is_target = self.target == Some(node.address);
+        let glyph_style = if is_target { StyleRole::Selection } else { square.ink() };
+        let mut end = canvas.glyph(slot.x, slot.y, square.glyph, glyph_style);
+        if self.cell_width >= NAMED_WIDTH {
+            let name_style = if is_target { StyleRole::Selection } else { StyleRole::Muted };
+            end = canvas.put(end, slot.y, &node.address.to_string(), name_style);
+        }
+
+        let last_column = slot.right() - 1;
+        let is_partitioned = self.partition.encloses(node.address);
+        if is_partitioned {
+            canvas.glyph(slot.x - 1, slot.y, '┃', StyleRole::Active);
+            canvas.glyph(last_column, slot.y, '┃', StyleRole::Active);
+        }
+
+        // In a cell of two columns, the mark would overwrite the right wall.
+        let has_room_for_mark = self.cell_width > 2 || !is_partitioned;
+        if self.squares.has_hidden_fault(node) && has_room_for_mark {
+            end = canvas.glyph(end.min(last_column), slot.y, FAULTY.glyph, FAULTY.ink());
+        }
+        Rect { width: end - slot.x, ..slot }
+    }
+}
+
+/// The size of each node's cell, and the box of each zone.
+struct Layout {
+    cell: Size,
+    zone_boxes: Vec<Rect>,
+}
+
+impl Layout {
+    /// Finds the largest cell size at which all nodes fit, or else the smallest. Zones are side by
+    /// side if possible, so that messages go in every direction.
+    fn find(zones: &[Zone], area: Rect) -> Layout {
+        let most_columns = (zones.len() as u16).clamp(1, ZONE_COLUMNS_MAX);
+        // First try the cells that are more than one row high, with the most columns of zones. Then
+        // try every cell with every number of columns. If none fits, the last attempt is clipped to
+        // the area.
+        let preferred =
+            CELL_SIZES.into_iter().filter(|cell| cell.height > 1).map(|cell| (cell, most_columns));
+        let fallbacks = CELL_SIZES
+            .into_iter()
+            .flat_map(|cell| (1..=most_columns).map(move |columns| (cell, columns)));
+
+        let mut layout = Layout { cell: Size::new(1, 1), zone_boxes: Vec::new() };
+        for (cell, columns) in preferred.chain(fallbacks) {
+            let Some(boxes) = arrange_zones(zones, cell, columns, area) else { continue };
+            let bottom = boxes.last().map_or(area.y, |last| last.bottom());
+            let top_margin = area.bottom().saturating_sub(bottom) / 2;
+            let centre = |zone_box: Rect| Rect { y: zone_box.y + top_margin, ..zone_box };
+            let zone_boxes =
+                boxes.into_iter().map(|zone_box| centre(zone_box).intersection(area)).collect();
+            layout = Layout { cell, zone_boxes };
+            if bottom <= area.bottom() {
                 break;
             }
-            let (canvas, state) = (&mut frame.canvas, &scene.nodes[*node]);
-            let square = squares.square(state);
-            let is_target = target == Some(state.address);
-            let style = if is_target { StyleRole::Selection } else { square.ink() };
-            let mut x = canvas.glyph(at.x, at.y, square.glyph, style);
-            if wide >= NAMED_FROM {
-                let style = if is_target { StyleRole::Selection } else { StyleRole::Muted };
-                x = canvas.put(x, at.y, &state.address.to_string(), style);
-            }
-            let is_enclosed = partition.encloses(state.address);
-            if is_enclosed {
-                for x in [at.x - 1, at.right() - 1] {
-                    canvas.glyph(x, at.y, '┃', StyleRole::Active);
-                }
-            }
-            if squares.has_hidden_fault(state) && (wide > 2 || !is_enclosed) {
-                x = canvas.glyph(x.min(at.right() - 1), at.y, FAULTY.glyph, FAULTY.ink());
-            }
-            places[*node] = Rect { width: x - at.x, ..at };
-            frame.add_hit(at.intersection(area), state.address);
         }
+        layout
     }
-    places
 }
 
-/// Returns how many cells fit side by side in a frame. The last needs no gap after it.
-fn nodes_per_row(frame: u16, cell: u16) -> u16 {
-    ((frame.saturating_sub(4) + cell.saturating_sub(NAMED_FROM - 1)) / cell).max(1)
+/// Puts the zones' boxes in `columns` columns from the top of `area`. They may extend beneath it.
+/// Returns `None` if they would be too narrow.
+fn arrange_zones(zones: &[Zone], cell: Size, columns: u16, area: Rect) -> Option<Vec<Rect>> {
+    // There is one blank column between two boxes, and none after the last.
+    let width = ((area.width + 1) / columns).saturating_sub(1);
+    if width < ZONE_MIN_WIDTH {
+        return None;
+    }
+    let mut boxes = Vec::new();
+    let mut y = area.y;
+    for row in zones.chunks(usize::from(columns)) {
+        let height = row.iter().map(|zone| zone_height(zone, width, cell)).max()?;
+        for column in 0..row.len() as u16 {
+            boxes.push(Rect { x: area.x + column * (width + 1), y, width, height });
+        }
+        y += height;
+    }
+    Some(boxes)
 }
 
-/// Finds the largest cell size at which all nodes fit, or else the smallest. Returns it with each
-/// zone's frame. Zones stand side by side if they can, so that messages go in every direction.
-fn lay_out(groups: &[Group], area: Rect) -> ((u16, u16), Vec<Rect>) {
-    let most = (groups.len() as u16).clamp(1, 4);
-    let spacious = SIZES.into_iter().filter(|(_, pitch)| *pitch > 1).map(|size| (size, most));
-    let others = SIZES.into_iter().flat_map(|size| (1..=most).map(move |columns| (size, columns)));
-    let mut last = ((1, 1), Vec::new());
-    for ((wide, pitch), columns) in spacious.chain(others) {
-        let width = ((area.width + 1) / columns).saturating_sub(1);
-        if width < 8 {
-            continue;
-        }
-        let high = |group: &Group| {
-            let rows = (group.nodes.len() as u16).div_ceil(nodes_per_row(width, wide));
-            rows.saturating_sub(1) * pitch + if pitch > 2 { 5 } else { 3 }
-        };
-        let (mut frames, mut y) = (Vec::new(), area.y);
-        for row in groups.chunks(usize::from(columns)) {
-            let height = row.iter().map(high).max().unwrap_or(2);
-            for place in 0..row.len() as u16 {
-                frames.push(Rect { x: area.x + place * (width + 1), y, width, height });
-            }
-            y += height;
-        }
-        let down = area.bottom().saturating_sub(y) / 2;
-        let centred = frames.into_iter().map(|frame| Rect { y: frame.y + down, ..frame });
-        last = ((wide, pitch), centred.map(|frame| frame.intersection(area)).collect());
-        if y <= area.bottom() {
-            break;
-        }
-    }
-    last
+/// Returns the height of a zone's box. The last row of cells takes only the one row of its glyphs.
+fn zone_height(zone: &Zone, box_width: u16, cell: Size) -> u16 {
+    let rows = (zone.nodes.len() as u16).div_ceil(nodes_per_row(box_width, cell.width));
+    // The borders take two rows. Tall cells also get a blank row inside each.
+    let padding = if cell.height > 2 { 4 } else { 2 };
+    rows.saturating_sub(1) * cell.height + 1 + padding
 }

@@ -1,24 +1,124 @@
-//! A run's partitions and failed domains, as the fences of a stage and as a sentence.
+//! Shows a run's partitions and failed domains, as lines on the stage and as a sentence.
+//!
+//! A *fence* is a line around a group of cards: a wall around one side of a partition, or a thin
+//! frame around a failure domain, such as a zone. A *gate* is a gap in a wall through which clients
+//! still reach a node. A *cut* marks a broken link that no wall accounts for.
+//!
+//! The *stage* is the picture of a small cluster, in which each node is a box, called a *card*.
+//! Cards are identified by their index. A *wording* is one of several alternative texts, of which
+//! the longest that fits is drawn.
 
 use std::collections::BTreeSet;
 
-use super::partition::{Partition, Passes};
+use super::partition::{OneWay, Partition, Passes};
+use super::{CardOf, clients, unhealed_faults};
 use crate::english;
 use crate::faults::FaultSpec;
-use crate::lab::FaultStatus;
 use crate::lab::text::fault_descriptions::{failure_domain, names};
 use crate::sim::{Address, Rate};
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::stage::{Cut, Fence, FenceKind};
+use crate::tui::widgets::stage::{Cut, Fence, FenceKind, Stage};
 
 /// The most nodes that a sentence lists by name.
 const NAMES_MAX: usize = 4;
-/// The most gaps that a wall has for clients.
+/// The most gates in one wall.
 const GATES_MAX: usize = 2;
 
-/// Returns whether a client's messages can reach a node.
-fn reaches(run: &RunView<'_>, client: Address, node: Address) -> bool {
-    let mut links = run.scene.links.iter().filter(|it| (it.from, it.to) == (client, node));
+/// Sets the fences and cuts of a stage.
+pub(super) fn add_to(stage: &mut Stage, run: &RunView<'_>, card_of: CardOf<'_>) {
+    let partition = Partition::of(run);
+    let domains = failed_domains(run);
+    let builder = FenceBuilder { run, domains: &domains, card_of };
+
+    stage.fences = partition.walled.iter().map(|side| builder.wall(side)).collect();
+    if let Some(one_way) = &partition.one_way {
+        stage.fences.push(builder.one_way_wall(one_way));
+    }
+    for domain in domains.iter().filter(|domain| !domain.nodes.is_empty()) {
+        let frame = builder.fence(FenceKind::Frame, &domain.nodes, &[]);
+        // A fence's cards must be next to each other on the stage, so a card can be in only one
+        // fence. Skip the frame if any of its cards already is.
+        let mut fenced_cards = stage.fences.iter().flat_map(|fence| &fence.members);
+        if !fenced_cards.any(|card| frame.members.contains(card)) {
+            stage.fences.push(frame);
+        }
+    }
+
+    for CutLink { from, to, is_one_way } in cut_links(&partition.cuts) {
+        if let Some(from) = card_of(from)
+            && let Some(to) = card_of(to)
+        {
+            stage.cuts.push(Cut { from, to, is_one_way });
+        }
+    }
+}
+
+struct FenceBuilder<'a> {
+    run: &'a RunView<'a>,
+    domains: &'a [FailedDomain],
+    card_of: CardOf<'a>,
+}
+
+impl FenceBuilder<'_> {
+    fn wall(&self, side: &[Address]) -> Fence {
+        let total = self.run.scene.nodes.len();
+        let minority = format!("minority: {} of {total}", side.len());
+        let half = format!("partition: {} of {total}", side.len());
+        let labels: &[&str] = match side.len() {
+            // A single node's card already names the partition.
+            1 => &[],
+            size if 2 * size < total => &[&minority, "minority"],
+            size if 2 * size == total => &[&half, "partition"],
+            _ => &["partition"],
+        };
+        self.fence(FenceKind::Wall, side, labels)
+    }
+
+    fn one_way_wall(&self, one_way: &OneWay) -> Fence {
+        let labels = match one_way.passes {
+            Passes::Inwards => ["one-way: in only", "in only"],
+            Passes::Outwards => ["one-way: out only", "out only"],
+        };
+        self.fence(FenceKind::OneWay, &one_way.group, &labels)
+    }
+
+    /// Makes a fence around `nodes`. If they are a failed domain, its name is the preferred label.
+    fn fence(&self, kind: FenceKind, nodes: &[Address], labels: &[&str]) -> Fence {
+        let mut wordings = Vec::new();
+        // During an exam, `run.faults` is empty, because the learner must identify the fault. The
+        // fence is then drawn without a label.
+        if !self.run.faults.is_empty() {
+            let matching = self.domains.iter().filter(|domain| domain.nodes == nodes);
+            wordings.extend(matching.map(|domain| domain.name.clone()));
+            wordings.extend(labels.iter().map(|label| (*label).to_owned()));
+        }
+        Fence {
+            kind,
+            members: nodes.iter().filter_map(|node| (self.card_of)(*node)).collect(),
+            labels: wordings,
+            gates: if kind == FenceKind::Frame { Vec::new() } else { self.gates(nodes) },
+        }
+    }
+
+    /// Pairs the clients' card with the cards of those `nodes` that a client can reach.
+    fn gates(&self, nodes: &[Address]) -> Vec<(usize, usize)> {
+        let FenceBuilder { run, card_of, .. } = *self;
+        // All clients share one card, so any client's address finds it.
+        let Some(clients_card) = card_of(Address::Client(1)) else { return Vec::new() };
+        nodes
+            .iter()
+            .filter(|node| clients(run.scene).any(|client| can_reach(run, client, **node)))
+            .filter_map(|node| card_of(*node))
+            .map(|node_card| (clients_card, node_card))
+            .take(GATES_MAX)
+            .collect()
+    }
+}
+
+/// Returns whether a client's messages can reach a node. They cannot if the link is cut, or if an
+/// omission fault drops every message on it.
+fn can_reach(run: &RunView<'_>, client: Address, node: Address) -> bool {
+    let mut links = run.scene.links.iter().filter(|link| link.from == client && link.to == node);
     !links.any(|link| {
         let fault = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
         let spec = fault.map(|(fault, _)| &fault.spec);
@@ -26,136 +126,110 @@ fn reaches(run: &RunView<'_>, client: Address, node: Address) -> bool {
     })
 }
 
-fn clients<'a>(run: &'a RunView<'_>) -> impl Iterator<Item = Address> + Clone + 'a {
-    (1..=run.scene.clients).map(Address::Client)
+/// A failure domain that an unhealed fault affects.
+pub(super) struct FailedDomain {
+    /// Its kind and name, such as `zone a`.
+    name: String,
+    pub nodes: Vec<Address>,
 }
 
-/// Lists the failure domains that an unhealed fault has hit, each with its name and nodes.
-pub(super) fn failed_domains(run: &RunView<'_>) -> Vec<(String, Vec<Address>)> {
-    let unhealed = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-    let domains = unhealed.filter_map(|(fault, _)| failure_domain(run.session, fault));
-    let members = |(domain, name): (crate::sim::Domain, String)| {
-        let places = run.scene.nodes.iter().zip(run.scene.places.iter());
-        let inside = places.filter(|(_, place)| place.is_in(domain, &name));
-        (format!("{} {name}", domain.word()), inside.map(|(node, _)| node.address).collect())
-    };
-    domains.map(members).collect()
-}
-
-pub(super) fn read(
-    run: &RunView<'_>,
-    card_of: &dyn Fn(Address) -> Option<usize>,
-) -> (Vec<Fence>, Vec<Cut>) {
-    let (partition, domains) = (Partition::of(run), failed_domains(run));
-    let fence = |kind: FenceKind, nodes: &[Address], labels: &[&str]| {
-        let reached = nodes.iter().filter(|node| clients(run).any(|it| reaches(run, it, **node)));
-        let gates = reached.filter_map(|node| card_of(Address::Client(1)).zip(card_of(*node)));
-        let domain = domains.iter().filter(|(_, members)| members == nodes).map(|it| &*it.0);
-        // An exam shows what a fault did, but not its name.
-        let labels = domain.chain(labels.iter().copied()).filter(|_| !run.faults.is_empty());
-        Fence {
-            kind,
-            members: nodes.iter().filter_map(|node| card_of(*node)).collect(),
-            labels: labels.map(str::to_owned).collect(),
-            gates: gates.take(if kind == FenceKind::Frame { 0 } else { GATES_MAX }).collect(),
-        }
-    };
-    let wall = |side: &Vec<Address>| {
-        let all = run.scene.nodes.len();
-        let minority = format!("minority: {} of {all}", side.len());
-        let half = format!("partition: {} of {all}", side.len());
-        let labels: &[&str] = match side.len() {
-            // A single node's card names the partition itself.
-            1 => &[],
-            size if 2 * size < all => &[&minority, "minority"],
-            size if 2 * size == all => &[&half, "partition"],
-            _ => &["partition"],
-        };
-        fence(FenceKind::Wall, side, labels)
-    };
-    let mut fences: Vec<Fence> = partition.walled.iter().map(wall).collect();
-    fences.extend(partition.one_way.iter().map(|(group, passes)| {
-        let labels = match passes {
-            Passes::Inwards => ["one-way: in only", "in only"],
-            Passes::Outwards => ["one-way: out only", "out only"],
-        };
-        fence(FenceKind::OneWay, group, &labels)
-    }));
-    for (_, members) in domains.iter().filter(|(_, members)| !members.is_empty()) {
-        let frame = fence(FenceKind::Frame, members, &[]);
-        // Only neighbours can share a fence, so a card is in at most one.
-        if !fences.iter().flat_map(|it| &it.members).any(|card| frame.members.contains(card)) {
-            fences.push(frame);
-        }
+pub(super) fn failed_domains(run: &RunView<'_>) -> Vec<FailedDomain> {
+    let mut failed = Vec::new();
+    for fault in unhealed_faults(run) {
+        let Some((domain, name)) = failure_domain(run.session, fault) else { continue };
+        let located = run.scene.nodes.iter().zip(run.scene.places.iter());
+        let inside = located.filter(|(_, location)| location.is_in(domain, &name));
+        failed.push(FailedDomain {
+            name: format!("{} {name}", domain.word()),
+            nodes: inside.map(|(node, _)| node.address).collect(),
+        });
     }
-    let cut = |&(from, to): &(Address, Address)| {
-        let is_one_way = !partition.cuts.contains(&(to, from));
-        (is_one_way || from < to).then_some(Cut {
-            from: card_of(from)?,
-            to: card_of(to)?,
-            is_one_way,
-        })
-    };
-    (fences, partition.cuts.iter().filter_map(cut).collect())
+    failed
+}
+
+struct CutLink {
+    from: Address,
+    to: Address,
+    is_one_way: bool,
+}
+
+/// Lists the cut links. A link that is cut in both directions is listed once.
+fn cut_links(cuts: &BTreeSet<(Address, Address)>) -> impl Iterator<Item = CutLink> {
+    cuts.iter()
+        .map(|&(from, to)| CutLink { from, to, is_one_way: !cuts.contains(&(to, from)) })
+        .filter(|link| link.is_one_way || link.from < link.to)
 }
 
 /// Says which messages a partition stops, in wordings from longest to shortest.
 pub(super) fn note(run: &RunView<'_>) -> Option<Vec<String>> {
+    // Either there is no fault, or an exam hides it.
+    if run.faults.is_empty() {
+        return None;
+    }
     let partition = Partition::of(run);
-    let list = |nodes: &[Address]| names(nodes, NAMES_MAX);
-    let all = run.scene.nodes.len();
-    let wordings = match (&partition.walled[..], &partition.one_way) {
-        _ if run.faults.is_empty() => return None,
-        ([], None) => cut_links(&partition.cuts)?,
-        ([], Some((group, passes))) => {
-            let group = list(group);
-            let (long, short) = match passes {
-                Passes::Inwards => {
-                    ("receive from the other nodes, but not send to them", "receive, but not send")
-                }
-                Passes::Outwards => {
-                    ("send to the other nodes, but not receive from them", "send, but not receive")
-                }
-            };
-            vec![format!("{group} can {long}."), format!("{group} can {short}.")]
-        }
-        ([side], _) => {
-            let rest = all - side.len();
-            let share = if side.len() > 1 && side.len() < rest { ", a minority," } else { "" };
-            let verb = english::agree(side.len(), "is", "are");
-            let short = format!("{} {verb} partitioned", list(side));
-            let long = format!("{}{share} {verb} partitioned from the other {rest}", list(side));
-            let confined = clients(run).filter(|client| {
-                let nodes = run.scene.nodes.iter().map(|node| node.address);
-                nodes.into_iter().all(|node| reaches(run, *client, node) == side.contains(&node))
-            });
-            let confined: Vec<Address> = confined.collect();
-            let is_open = clients(run).all(|it| side.iter().all(|node| reaches(run, it, *node)));
-            let clients = match () {
-                () if !confined.is_empty() => {
-                    format!(" Clients on that side: {}.", list(&confined))
-                }
-                () if is_open && run.scene.clients > 0 => " Clients reach both sides.".to_owned(),
-                () => String::new(),
-            };
-            vec![format!("{long}.{clients}"), format!("{short}.{clients}"), format!("{short}.")]
-        }
-        _ => vec![format!("The network is split into {} groups.", partition.sides())],
-    };
-    Some(wordings)
+    // `walled` omits the largest side, so one entry means a split into two sides.
+    match (&partition.walled[..], &partition.one_way) {
+        ([], None) => describe_cut_links(&partition.cuts),
+        ([], Some(one_way)) => Some(describe_one_way(one_way)),
+        ([side], _) => Some(describe_split(run, side)),
+        _ => Some(vec![format!("The network is split into {} groups.", partition.sides())]),
+    }
 }
 
-fn cut_links(cuts: &BTreeSet<(Address, Address)>) -> Option<Vec<String>> {
-    let link = |&(from, to): &(Address, Address)| {
-        if cuts.contains(&(to, from)) {
-            (from < to).then(|| format!("{from}–{to}"))
-        } else {
-            Some(format!("{from}→{to}"))
+fn describe_cut_links(cuts: &BTreeSet<(Address, Address)>) -> Option<Vec<String>> {
+    let links: Vec<String> = cut_links(cuts)
+        .map(|link| format!("{}{}{}", link.from, if link.is_one_way { '→' } else { '–' }, link.to))
+        .collect();
+    if links.is_empty() {
+        return None;
+    }
+    let count = english::count(links.len(), "link");
+    let listed = format!("{count} cut: {}.", links.join(", "));
+    Some(vec![format!("{listed} All others work."), listed, format!("{count} cut.")])
+}
+
+fn describe_one_way(one_way: &OneWay) -> Vec<String> {
+    let group = names(&one_way.group, NAMES_MAX);
+    let abilities = match one_way.passes {
+        Passes::Inwards => {
+            ["receive from the other nodes, but not send to them", "receive, but not send"]
+        }
+        Passes::Outwards => {
+            ["send to the other nodes, but not receive from them", "send, but not receive"]
         }
     };
-    let links: Vec<String> = cuts.iter().filter_map(link).collect();
-    let count = english::count(links.len(), "link");
-    let short = format!("{count} cut: {}.", links.join(", "));
-    (!links.is_empty())
-        .then(|| vec![format!("{short} All others work."), short, format!("{count} cut.")])
+    abilities.map(|ability| format!("{group} can {ability}.")).into()
+}
+
+/// Describes a partition with two sides, of which `side` is not the larger.
+fn describe_split(run: &RunView<'_>, side: &[Address]) -> Vec<String> {
+    let group = names(side, NAMES_MAX);
+    let others = run.scene.nodes.len() - side.len();
+    let minority = if side.len() > 1 && side.len() < others { ", a minority," } else { "" };
+    let verb = english::agree(side.len(), "is", "are");
+
+    let long = format!("{group}{minority} {verb} partitioned from the other {others}");
+    let short = format!("{group} {verb} partitioned");
+    let clients = describe_clients(run, side);
+    vec![format!("{long}.{clients}"), format!("{short}.{clients}"), format!("{short}.")]
+}
+
+/// Returns a sentence, with a leading space, on which sides the clients reach. It may be empty.
+fn describe_clients(run: &RunView<'_>, side: &[Address]) -> String {
+    let reaches_only_side = |client: &Address| {
+        let mut nodes = run.scene.nodes.iter().map(|node| node.address);
+        nodes.all(|node| can_reach(run, *client, node) == side.contains(&node))
+    };
+    let confined: Vec<Address> = clients(run.scene).filter(reaches_only_side).collect();
+    if !confined.is_empty() {
+        return format!(" Clients on that side: {}.", names(&confined, NAMES_MAX));
+    }
+
+    let all_reach_side =
+        clients(run.scene).all(|client| side.iter().all(|node| can_reach(run, client, *node)));
+    if all_reach_side && run.scene.clients > 0 {
+        " Clients reach both sides.".to_owned()
+    } else {
+        String::new()
+    }
 }

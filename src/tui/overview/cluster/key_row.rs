@@ -1,12 +1,19 @@
-//! The row beneath the stage, which says what the picture has no room for.
+//! The row beneath the cluster that explains it, like the key of a map.
+//!
+//! On the right is a legend for the messages that have no label, such as `● heartbeat  ○ ack`. On
+//! the left is a note on a partition, a sentence about the arrows, or a list of the clients. While
+//! the lab plays one topic, such as an election, the row lists that topic's `steps` instead.
+//!
+//! A *mark* is the glyph of a moving message. `KeyRow::explaining` builds the legend, and the
+//! caller then fills in the public fields. If there is free space beneath a diagram, `draw_text_in`
+//! moves the notes and the sentence there. Finally, `draw` draws what is left.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::{Frame, outsiders, steps};
+use super::{Frame, clients, outsiders, steps};
 use crate::english;
 use crate::narration::shots::Topic;
-use crate::sim::Address;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::spans;
@@ -14,9 +21,10 @@ use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::stage::{self, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
+/// The blank columns between two parts of the row.
 const GAP: usize = 3;
-/// The columns that a note leaves to the steps.
-const STEPS_MIN: usize = 72;
+/// The columns that a note must leave for the steps.
+const STEPS_MIN_WIDTH: usize = 72;
 
 #[derive(Debug, Default)]
 pub(super) struct KeyRow {
@@ -24,146 +32,221 @@ pub(super) struct KeyRow {
     pub notes: Vec<Vec<String>>,
     /// What the arrows show.
     pub sentence: Option<String>,
-    /// Whether the labels say as much, so that the sentence is not worth this row.
+    /// Whether the arrows' labels already say as much, so that this row leaves the sentence out.
     pub is_sentence_optional: bool,
-    /// The mark of each kind of message that has no label, with its colour and its wordings.
-    pub marks: Vec<(char, StyleRole, Vec<String>)>,
-    /// The number of messages that the user can choose, but that have no room.
+    legend: Vec<LegendEntry>,
+    /// In manual mode, the number of waiting messages for which the picture has no room.
     pub omitted: usize,
     /// Whether to list the clients, because they have no card.
-    pub has_clients: bool,
+    pub lists_clients: bool,
+}
+
+/// The meaning of the mark with which one kind of message is drawn.
+#[derive(Debug)]
+struct LegendEntry {
+    mark: char,
+    style: StyleRole,
+    /// Its wordings, longest first.
+    names: Vec<String>,
+}
+
+#[derive(Clone, Copy)]
+enum Wording {
+    Long,
+    Short,
 }
 
 impl KeyRow {
-    /// Explains the marks in `legend`, or else those of the packets that have no label.
+    /// Makes a row that explains the marks in `legend`, or else those of the packets with the
+    /// indices `unlabelled`.
     pub fn explaining(
         packets: &[Packet],
         unlabelled: &[usize],
         legend: Option<&[Packet]>,
     ) -> KeyRow {
         let mut key = KeyRow::default();
-        let own = unlabelled.iter().filter(|_| legend.is_none()).map(|index| &packets[*index]);
-        for packet in own.chain(legend.unwrap_or_default()).filter(|it| !it.names.is_empty()) {
-            let is_known = |(mark, _, names): &(char, _, Vec<String>)| {
-                *mark == packet.mark && names.last() == packet.names.last()
-            };
-            if !key.marks.iter().any(is_known) {
-                key.marks.push((packet.mark, packet.ink.label, packet.names.clone()));
+        if let Some(examples) = legend {
+            for packet in examples {
+                key.add_to_legend(packet);
+            }
+        } else {
+            for &index in unlabelled {
+                key.add_to_legend(&packets[index]);
             }
         }
         key
     }
 
-    /// Returns the marks and their names in at most `room` columns. Those left out are counted.
-    fn legend(&self, room: usize, is_ascii: bool) -> Spans {
-        let legend = |count: usize, is_short: bool| {
-            let mut line = Spans::new();
-            for (mark, style, names) in &self.marks[..count] {
-                let name = if is_short { names.last() } else { names.first() };
-                line.push((*style, format!("  {} ", stage::mark(*mark, is_ascii))));
-                line.push((StyleRole::Muted, name.cloned().unwrap_or_default()));
-            }
-            let more = self.marks.len() - count;
-            line.extend(
-                (more > 0 && count > 0).then(|| (StyleRole::Muted, format!(" and {more} more"))),
-            );
-            line
+    fn add_to_legend(&mut self, packet: &Packet) {
+        let is_listed = self
+            .legend
+            .iter()
+            .any(|entry| entry.mark == packet.mark && entry.names.last() == packet.names.last());
+        if !is_listed && !packet.names.is_empty() {
+            let names = packet.names.clone();
+            self.legend.push(LegendEntry { mark: packet.mark, style: packet.colours.label, names });
+        }
+    }
+
+    /// Draws the row.
+    pub fn draw(&self, row: Rect, frame: &mut Frame<'_>) {
+        if row.is_empty() {
+            return;
+        }
+        // `focus` is set while the lab plays one topic at a time. A gossip update gets no steps,
+        // because it has only one kind of step, and its curve already shows its progress.
+        let has_steps = frame.summary.focus.is_some()
+            && !matches!(frame.summary.topic, Some(Topic::Update { .. }));
+        if has_steps && !frame.is_still() {
+            self.draw_steps(row, frame);
+            return;
+        }
+
+        let used = self.draw_left_part(row, frame);
+
+        let room = row.width.saturating_sub(used);
+        let legend = self.fitting_legend(room.into(), frame.canvas.theme.ascii);
+        let width = spans::width(&legend) as u16;
+        frame.canvas.line(Rect { x: row.right() - width, width, ..row }, &legend);
+    }
+
+    /// Draws the steps, and on their right a note or the sentence if that leaves them enough room.
+    fn draw_steps(&self, row: Rect, frame: &mut Frame<'_>) {
+        let mut room = usize::from(row.width);
+        let fits = |text: &&String| STEPS_MIN_WIDTH + GAP + text.width() <= room;
+        let note = self.notes.first().and_then(|wordings| wordings.iter().find(fits));
+        let sentence = self.sentence.as_ref().filter(fits);
+
+        if let Some(text) = note.or(sentence) {
+            let style = if note.is_some() { StyleRole::Lost } else { StyleRole::Text };
+            frame.canvas.put(row.right() - text.width() as u16, row.y, text, style);
+            room -= GAP + text.width();
+        }
+        frame.canvas.line(row, &steps::line(frame.summary, room));
+    }
+
+    /// Draws the first note, or else the sentence, or else the clients. Returns the width used.
+    fn draw_left_part(&self, row: Rect, frame: &mut Frame<'_>) -> u16 {
+        let room = usize::from(row.width);
+        // The legend may claim up to half of the row.
+        let legend_width = spans::width(&self.fitting_legend(room / 2, frame.canvas.theme.ascii));
+
+        if let Some(wordings) = self.notes.first() {
+            // A note displaces the legend if it does not fit beside it.
+            let fitting = |width: usize| wordings.iter().find(|note| note.width() <= width);
+            let Some(note) = fitting(room - legend_width).or(fitting(room)) else { return 0 };
+            return frame.canvas.put(row.x, row.y, note, StyleRole::Lost) - row.x;
+        }
+
+        // A legend without entries only counts the omitted messages, so reserve no more than the
+        // short form of that count.
+        let reserved = if self.legend.is_empty() {
+            legend_width.min("  +99 more".len())
+        } else {
+            legend_width
         };
-        let omitted = match self.omitted {
-            0 => [String::new(), String::new()],
-            more => {
-                [format!("  +{}", english::count(more, "more message")), format!("  +{more} more")]
-            }
-        };
-        let [long, short] = omitted.map(|text| vec![(StyleRole::Muted, text)]);
-        let whole = [legend(self.marks.len(), false), long].concat();
-        let shorter =
-            (0..=self.marks.len()).rev().map(|count| [legend(count, true), short.clone()].concat());
-        std::iter::once(whole)
-            .chain(shorter)
+        if let Some(sentence) = &self.sentence
+            && !self.is_sentence_optional
+            && sentence.width() + reserved <= room
+        {
+            return frame.canvas.put(row.x, row.y, sentence, StyleRole::Text) - row.x;
+        }
+
+        if self.lists_clients {
+            return draw_clients(Rect { width: (room - legend_width) as u16, ..row }, frame);
+        }
+        0
+    }
+
+    /// Returns the fullest legend that fits in `room` columns. It tries the long names, then the
+    /// short names, and then drops entries from the end.
+    fn fitting_legend(&self, room: usize, is_ascii: bool) -> Spans {
+        let full = self.legend_line(self.legend.len(), Wording::Long, is_ascii);
+        if spans::width(&full) <= room {
+            return full;
+        }
+        (0..=self.legend.len())
+            .rev()
+            .map(|count| self.legend_line(count, Wording::Short, is_ascii))
             .find(|line| spans::width(line) <= room)
             .unwrap_or_default()
     }
 
-    /// Draws the notes and the sentence beneath a diagram, as far as they fit there.
-    pub fn draw_text(&mut self, area: Rect, frame: &mut Frame<'_>) {
+    /// Lists the first `count` entries of the legend, and counts what is left out.
+    fn legend_line(&self, count: usize, wording: Wording, is_ascii: bool) -> Spans {
+        let mut line = Spans::new();
+        for entry in &self.legend[..count] {
+            let name = match wording {
+                Wording::Long => entry.names.first(),
+                Wording::Short => entry.names.last(),
+            };
+            line.push((entry.style, format!("  {} ", stage::mark(entry.mark, is_ascii))));
+            line.push((StyleRole::Muted, name.cloned().unwrap_or_default()));
+        }
+
+        let unlisted = self.legend.len() - count;
+        if unlisted > 0 && count > 0 {
+            line.push((StyleRole::Muted, format!(" and {unlisted} more")));
+        }
+        if self.omitted > 0 {
+            let omitted = match wording {
+                Wording::Long => english::count(self.omitted, "more message"),
+                Wording::Short => format!("{} more", self.omitted),
+            };
+            line.push((StyleRole::Muted, format!("  +{omitted}")));
+        }
+        line
+    }
+
+    /// Draws the notes and the sentence in the free area beneath a diagram, as far as they fit.
+    /// Those that are drawn there are removed from this row.
+    pub fn draw_text_in(&mut self, area: Rect, frame: &mut Frame<'_>) {
         let mut rows = RowAllocator { remaining: area };
-        let mut draw = |text: &str, style: StyleRole| {
-            let lines = wrapped(&frame.canvas.theme.tell(text), area.width.into());
-            let fits = lines.len() <= rows.remaining.height.into();
-            for (at, line) in rows.top(if fits { lines.len() as u16 } else { 0 }).rows().zip(lines)
-            {
-                frame.canvas.put(at.x, at.y, &line, style);
+        for wordings in std::mem::take(&mut self.notes) {
+            let fitting = wordings.iter().find_map(|note| wrap_into(note, rows.remaining, frame));
+            match fitting {
+                Some(lines) => {
+                    frame.put_lines(rows.top(lines.len() as u16), &lines, StyleRole::Lost);
+                }
+                None => self.notes.push(wordings),
             }
-            fits
-        };
-        self.notes.retain(|wordings| !wordings.iter().any(|it| draw(it, StyleRole::Lost)));
-        self.sentence.take_if(|it| draw(it, StyleRole::Text));
-    }
-
-    /// Draws the followed topic's steps, and on the right a note that leaves them enough room.
-    fn draw_steps(&self, at: Rect, frame: &mut Frame<'_>) {
-        let notes = self.notes.first().into_iter().flatten().map(|it| (it, StyleRole::Lost));
-        let mut notes = notes.chain(self.sentence.iter().map(|it| (it, StyleRole::Text)));
-        let mut room = usize::from(at.width);
-        if let Some((note, style)) = notes.find(|it| STEPS_MIN + GAP + it.0.width() <= room) {
-            frame.canvas.put(at.right() - note.width() as u16, at.y, note, style);
-            room -= GAP + note.width();
         }
-        frame.canvas.line(at, &steps::line(frame.summary, room));
-    }
-
-    /// Draws a note, the sentence or the clients on the left, and the legend on the right.
-    pub fn draw(&self, at: Rect, frame: &mut Frame<'_>) {
-        if at.is_empty() {
-            return;
-        }
-        // An update has only one kind of step, and its curve shows how far it is.
-        let has_steps = frame.summary.focus.is_some()
-            && !matches!(frame.summary.topic, Some(Topic::Update { .. }));
-        if has_steps && !frame.is_still() {
-            return self.draw_steps(at, frame);
-        }
-        let (room, is_ascii) = (usize::from(at.width), frame.canvas.theme.ascii);
-        let wanted = spans::width(&self.legend(room / 2, is_ascii));
-        let least = if self.marks.is_empty() { wanted.min("  +99 more".len()) } else { wanted };
-        let mut used = 0;
-        if let Some(wordings) = self.notes.first() {
-            let fitting = |room: usize| wordings.iter().find(|note| note.width() <= room);
-            if let Some(note) = fitting(room - wanted).or(fitting(room)) {
-                used = frame.canvas.put(at.x, at.y, note, StyleRole::Lost) - at.x;
-            }
-        } else if let Some(sentence) = self
-            .sentence
-            .as_ref()
-            .filter(|it| !self.is_sentence_optional && it.width() + least <= room)
+        if let Some(sentence) = &self.sentence
+            && let Some(lines) = wrap_into(sentence, rows.remaining, frame)
         {
-            used = frame.canvas.put(at.x, at.y, sentence, StyleRole::Text) - at.x;
-        } else if self.has_clients {
-            used = draw_clients(Rect { width: (room - wanted) as u16, ..at }, frame);
+            frame.put_lines(rows.remaining, &lines, StyleRole::Text);
+            self.sentence = None;
         }
-        let legend = self.legend(room.saturating_sub(used.into()), is_ascii);
-        let width = spans::width(&legend) as u16;
-        frame.canvas.line(Rect { x: at.right() - width, width, ..at }, &legend);
     }
 }
 
-/// Lists the clients' requests, as far as they fit. Returns the width used.
-fn draw_clients(at: Rect, frame: &mut Frame<'_>) -> u16 {
-    let (summary, room) = (frame.summary, usize::from(at.width));
-    let clients = (1..=summary.moment.scene.clients).map(Address::Client);
-    // Each has a column of its own, so that the row does not shift with every request.
-    let column = (room + GAP) / clients.len().max(1);
-    let lines: Vec<_> =
-        clients.map(|it| (it, outsiders::line(summary, it, column - GAP.min(column)))).collect();
-    let column = column.min(outsiders::LINE_MAX + GAP);
-    if lines.iter().any(|(_, line)| spans::width(line) >= column) {
+/// Wraps text to the width of `area`. Returns `None` if it needs more rows than `area` has.
+fn wrap_into(text: &str, area: Rect, frame: &Frame<'_>) -> Option<Vec<String>> {
+    let lines = wrapped(&frame.canvas.theme.tell(text), area.width.into());
+    (lines.len() <= area.height.into()).then_some(lines)
+}
+
+/// Lists the clients' requests side by side, if they all fit. Returns the width used.
+fn draw_clients(row: Rect, frame: &mut Frame<'_>) -> u16 {
+    let scene = frame.scene();
+    // Each client has a column of its own, so that the row does not shift with every request. The
+    // last column needs no gap after it.
+    let equal_share = (usize::from(row.width) + GAP) / clients(scene).len().max(1);
+    let lines: Vec<Spans> = clients(scene)
+        .map(|client| {
+            outsiders::client_line(frame.summary, client, equal_share.saturating_sub(GAP))
+        })
+        .collect();
+    let column_width = equal_share.min(outsiders::CLIENT_LINE_MAX + GAP);
+    if lines.iter().any(|line| spans::width(line) >= column_width) {
         return 0;
     }
-    for (index, (client, line)) in lines.iter().enumerate() {
-        let place = Rect { x: at.x + (index * column) as u16, width: column as u16 - 1, ..at };
-        frame.canvas.line(place, line);
-        frame.add_hit(place.intersection(at), *client);
+
+    for (index, (client, line)) in clients(scene).zip(&lines).enumerate() {
+        let x = row.x + (index * column_width) as u16;
+        let column = Rect { x, width: column_width as u16 - 1, ..row };
+        frame.canvas.line(column, line);
+        frame.add_hit(column.intersection(row), client);
     }
-    (lines.len() * column).saturating_sub(GAP) as u16
+    (lines.len() * column_width).saturating_sub(GAP) as u16
 }

@@ -1,21 +1,28 @@
-//! The cards of the clients, and of the monitor if it disagrees with them or a task is about it.
+//! The cards of the *outsiders*, which are not nodes: the clients and the monitor.
+//!
+//! All clients share one card, with a line for each. The monitor has a card only if its health
+//! checks matter: if it disagrees with the clients, a gray fault is active, or a task is about it.
+//!
+//! A *card* is a box in the picture of a cluster. A *gray* fault fails clients' requests while
+//! health checks pass, and a *false alarm* is the reverse. The *headline* is the overview's
+//! short summary of the run, which may cite requests as evidence for a violation.
 
 use std::collections::BTreeSet;
 
 use ratatui::layout::Size;
 
-use super::cited;
+use super::cited::{self, ClientLine};
+use super::{clients, unhealed_faults};
 use crate::english;
 use crate::faults::{self, FaultSpec};
-use crate::lab::FaultStatus;
+use crate::lab::Fault;
 use crate::lab::assessment::{FaultEffect, properties};
 use crate::lab::session::outage_or_gray_failure::is_plain_outage;
 use crate::narration::shots::Topic;
 use crate::oracles::errors::{false_alarm, gray_failure};
-use crate::oracles::{Operation, Subject};
-use crate::sim::collections::Sort;
+use crate::oracles::{Finding, Operation, Subject};
 use crate::sim::{Address, EventKind, Op};
-use crate::tui::overview::client_status::{self, result, shown_request};
+use crate::tui::overview::client_status::{self, shown_request};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::spans;
@@ -24,190 +31,276 @@ use crate::tui::widgets::stage::Card;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The width of the longest line for one client: `c1 write →n1 timed out`.
-pub(super) const LINE_MAX: usize = 22;
-/// The width from which a client's line names the node that got its request.
-const NODE_FROM: usize = 14;
+pub(super) const CLIENT_LINE_MAX: usize = 22;
+/// The least width at which a client's line names the node that got its request.
+const NODE_NAME_MIN_WIDTH: usize = 14;
 /// The number of trace records that are searched for the latest attempt of a request.
 const RECORDS_MAX: usize = 2_000;
 
-/// Returns the style and the word for how a client is doing. The word is `None` if it is served.
-fn trouble(summary: &RunSummary<'_>, client: Address) -> (StyleRole, Option<&'static str>) {
-    match shown_request(summary, client).map(|request| result(summary, request)) {
-        None => (StyleRole::Muted, Some("idle")),
-        Some((StyleRole::Muted, _, Some(_))) => (StyleRole::Leader, None),
-        Some((style, word, _)) => (style, Some(word)),
+pub(super) struct ClientsCard {
+    pub card: Card,
+    /// The client of each line, from the top. A client may have two if the headline cites its
+    /// requests.
+    pub listed: Vec<Address>,
+}
+
+impl ClientsCard {
+    /// Fills in the card. If it `is_bare`, it has no border.
+    pub fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> ClientsCard {
+        let run = summary.moment;
+        let mut card = Card { is_bare, ..Card::new("clients", size) };
+        // Extra load comes from the clients, so that fault is named on their card.
+        let extra_load = unhealed_faults(run)
+            .find(|fault| FaultEffect::from_fault(&fault.spec) == FaultEffect::ExtraLoad);
+        if let Some(fault) = extra_load {
+            card.fault.push(faults::class(&fault.spec).title().to_owned());
+            card.border = (BorderStyle::Round, StyleRole::Active);
+        }
+
+        let mut listed = Vec::new();
+        for ClientLine { client, text } in card_lines(summary, size, is_bare) {
+            listed.push(client);
+            card.lines.push(text);
+        }
+
+        let distinct = BTreeSet::from_iter(&listed).len();
+        let unlisted = usize::from(run.scene.clients).saturating_sub(distinct);
+        if unlisted > 0 {
+            let more = format!("+{}", english::count(unlisted, "client"));
+            card.lines.push(vec![(StyleRole::Muted, more)]);
+        }
+        ClientsCard { card, listed }
     }
 }
 
-/// Returns the node that got the latest attempt of a client's request.
-fn contacted(summary: &RunSummary<'_>, request: &Operation) -> Option<Address> {
+/// Returns lines for the requests that the headline cites, or else for the worst-affected clients.
+fn card_lines(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Vec<ClientLine> {
+    // A border takes two rows. Within it, a line may also use one column of the padding.
+    let rows = usize::from(if is_bare { size.height } else { size.height - 2 });
+    let room = if is_bare { size.width.into() } else { Card::room(size.width) + 1 };
+    let cited = cited::client_lines(summary, room);
+    if !cited.is_empty() && cited.len() <= rows {
+        return cited;
+    }
+
+    // A line such as `+2 clients` counts the unlisted clients. Without a border, it needs one of
+    // the rows.
+    let needs_count_row = is_bare && usize::from(summary.moment.scene.clients) > rows;
+    let count = if needs_count_row { rows - 1 } else { rows };
+    worst_affected(summary, count)
+        .into_iter()
+        .map(|client| ClientLine { client, text: client_line(summary, client, room) })
+        .collect()
+}
+
+/// Lists the `count` worst-affected clients, sorted by address.
+fn worst_affected(summary: &RunSummary<'_>, count: usize) -> Vec<Address> {
+    let mut clients: Vec<Address> = clients(summary.moment.scene).collect();
+    clients.sort_by_cached_key(|client| RequestResult::of(summary, *client).priority());
+    clients.truncate(count);
+    clients.sort_by_key(|client| *client);
+    clients
+}
+
+/// The result of the request that a client's line shows.
+struct RequestResult {
+    style: StyleRole,
+    /// A word such as `timed out`, or `None` if the request succeeded.
+    word: Option<&'static str>,
+}
+
+impl RequestResult {
+    fn of(summary: &RunSummary<'_>, client: Address) -> RequestResult {
+        let Some(request) = shown_request(summary, client) else {
+            return RequestResult { style: StyleRole::Muted, word: Some("idle") };
+        };
+        let outcome = client_status::result(summary, request);
+        // Successful and declined requests are both muted, but only a successful one has a latency.
+        let has_succeeded = outcome.style == StyleRole::Muted && outcome.latency.is_some();
+        if has_succeeded {
+            RequestResult { style: StyleRole::Leader, word: None }
+        } else {
+            RequestResult { style: outcome.style, word: Some(outcome.label) }
+        }
+    }
+
+    /// Returns a sort key that puts the worst result first. The style identifies the kind of
+    /// result.
+    const fn priority(&self) -> u8 {
+        match self.style {
+            // Failed or late.
+            StyleRole::Failure => 0,
+            // Waiting, and not yet late.
+            StyleRole::Text => 1,
+            // Successful.
+            _ if self.word.is_none() => 2,
+            // Idle or declined.
+            _ => 3,
+        }
+    }
+}
+
+/// Returns a line such as `c1 write →n1 ✓`. Leaves out the verb or the node to fit in `room`
+/// columns.
+pub(super) fn client_line(summary: &RunSummary<'_>, client: Address, room: usize) -> Spans {
+    let result = RequestResult::of(summary, client);
+    let request = shown_request(summary, client);
+    let verb = match request.map(|request| request.op) {
+        Some(Op::Read { .. }) => "read ",
+        Some(_) => "write ",
+        None => "",
+    };
+    let node = if room >= NODE_NAME_MIN_WIDTH
+        && let Some(request) = request
+        && let Some(node) = contacted_node(summary, request)
+    {
+        format!("→{node} ")
+    } else {
+        String::new()
+    };
+
+    let line = |verb: &str, node: &str| {
+        vec![
+            (StyleRole::Title, format!("{client} ")),
+            (StyleRole::Text, verb.to_owned()),
+            (StyleRole::Muted, node.to_owned()),
+            (result.style, result.word.unwrap_or("✓").to_owned()),
+        ]
+    };
+    [(verb, node.as_str()), ("", &node), (verb, "")]
+        .into_iter()
+        .map(|(verb, node)| line(verb, node))
+        .find(|candidate| spans::width(candidate) <= room)
+        .unwrap_or_else(|| line("", ""))
+}
+
+/// Returns the node to which the latest attempt of a request was sent.
+fn contacted_node(summary: &RunSummary<'_>, request: &Operation) -> Option<Address> {
     let (client, serial) = request.call;
     let records = summary.moment.session.newest_records().take(RECORDS_MAX);
-    records.filter(|it| it.who == Some(client)).find_map(|record| match record.what {
+    records.filter(|record| record.who == Some(client)).find_map(|record| match record.what {
         EventKind::Sent { to, detail } if detail.request_serial() == Some(serial) => Some(to),
         _ => None,
     })
 }
 
-/// Returns a client's request, its node and its result, as far as they fit in `room`.
-pub(super) fn line(summary: &RunSummary<'_>, client: Address, room: usize) -> Spans {
-    let ((style, word), request) = (trouble(summary, client), shown_request(summary, client));
-    let verb = request.map(|it| if matches!(it.op, Op::Read { .. }) { "read " } else { "write " });
-    let node = request.filter(|_| room >= NODE_FROM).and_then(|it| contacted(summary, it));
-    let (verb, node) =
-        (verb.unwrap_or_default(), node.map(|it| format!("→{it} ")).unwrap_or_default());
-    let line = |(verb, node): (&str, &str)| {
-        vec![
-            (StyleRole::Title, format!("{client} ")),
-            (StyleRole::Text, verb.to_owned()),
-            (StyleRole::Muted, node.to_owned()),
-            (style, word.unwrap_or("✓").to_owned()),
-        ]
+/// Says why writes are declined, if any has been recently. A protocol that decides only one value
+/// declines further writes once it has chosen that value.
+pub(super) fn declined_writes_sentence(summary: &RunSummary<'_>) -> Option<String> {
+    let assessment = &summary.assessment;
+    let since = match assessment.fault() {
+        // Count only responses that arrive a message delay after the crash, or after its repair. An
+        // earlier response says nothing about what the nodes know now.
+        Some(fault) if fault.effect == FaultEffect::NodesDown => {
+            fault.healed.unwrap_or(fault.onset) + assessment.session.usual_message_delay()
+        }
+        _ => assessment.current.requests.since,
     };
-    let mut lines = [(verb, &node[..]), ("", &node), (verb, "")].into_iter().map(line);
-    lines.find(|it| spans::width(it) <= room).unwrap_or_else(|| line(("", "")))
-}
-
-/// Says why a client's write is declined, if one is.
-pub(super) fn declined(summary: &RunSummary<'_>) -> Option<String> {
-    // A response from before a crash says nothing about what the nodes know after it.
-    let run = &summary.assessment;
-    let crash = run.fault().filter(|it| it.effect == FaultEffect::NodesDown);
-    let since = crash
-        .map_or(run.current.requests.since, |it| it.healed.unwrap_or(it.onset) + run.session.hop());
-    let has_declined = since <= run.now && run.counts_since(since).declined > 0;
+    let has_declined = since <= assessment.now && assessment.counts_since(since).declined > 0;
     has_declined.then(|| "Further writes are declined, because a value is chosen.".to_owned())
 }
 
-pub(super) struct Clients {
-    pub card: Card,
-    /// The clients that have a line of their own, from the top. One whose requests are cited may have two.
-    pub listed: Vec<Address>,
-}
-
-impl Clients {
-    pub fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Clients {
-        let mut card = Card { is_bare, ..Card::new("clients", size) };
-        let unhealed = summary.moment.faults.iter().filter(|it| it.1 != FaultStatus::Healed);
-        let mut specs = unhealed.map(|(fault, _)| &fault.spec);
-        let load = specs.find(|it| FaultEffect::from_fault(it) == FaultEffect::ExtraLoad);
-        card.fault.extend(load.map(|spec| faults::class(spec).title().to_owned()));
-        card.border.1 = if load.is_some() { StyleRole::Active } else { card.border.1 };
-
-        let all = usize::from(summary.moment.scene.clients);
-        let rows = usize::from(size.height - if is_bare { 0 } else { 2 });
-        let room = if is_bare { size.width.into() } else { Card::room(size.width) + 1 };
-        let mut lines = cited::client_lines(summary, room);
-        if lines.is_empty() || lines.len() > rows {
-            // Without a border, the count of the others needs a line.
-            let shown = worst_off(summary, rows - usize::from(is_bare && all > rows));
-            lines = shown.into_iter().map(|client| (client, line(summary, client, room))).collect();
-        }
-        let listed: Vec<Address> = lines.iter().map(|(client, _)| *client).collect();
-        card.lines = lines.into_iter().map(|(_, line)| line).collect();
-        let others = all.saturating_sub(BTreeSet::from_iter(&listed).len());
-        if others > 0 {
-            let more = format!("+{}", english::count(others, "client"));
-            card.lines.push(vec![(StyleRole::Muted, more)]);
-        }
-        Clients { card, listed }
-    }
-}
-
-/// Lists the `count` clients that fare worst, in their own order.
-fn worst_off(summary: &RunSummary<'_>, count: usize) -> Vec<Address> {
-    let mut clients: Vec<Address> =
-        (1..=summary.moment.scene.clients).map(Address::Client).collect();
-    clients.order_by_cached_key(|client| match trouble(summary, *client) {
-        (StyleRole::Failure, _) => 0,
-        (StyleRole::Text, _) => 1,
-        (_, None) => 2,
-        _ => 3,
-    });
-    clients.truncate(count);
-    clients.order_by_key(|client| *client);
-    clients
-}
-
-/// A monitor's verdict on a node, which is gray, or whose clients see something else.
+/// What the monitor reports about one node.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Dissent {
+pub(super) struct MonitorReport {
     pub node: Address,
     is_healthy: bool,
-    /// Whether an oracle has found that the two disagree. Until then it is no error.
-    is_error: bool,
+    /// Whether an oracle has found that the node's clients see the opposite.
+    is_contradicted: bool,
 }
 
-impl Dissent {
-    pub fn sentence(self) -> String {
-        let node = self.node;
-        match (self.is_healthy, self.is_error) {
-            (true, true) => {
-                format!("The monitor reports {node} as healthy, although its clients suffer.")
-            }
-            (true, false) => format!("The monitor reports {node} as healthy."),
-            (false, false) => format!("The monitor reports {node} as unhealthy."),
-            (false, true) => {
-                format!("The monitor reports {node} as down, although it serves its clients.")
-            }
+impl MonitorReport {
+    /// Chooses the report to show. Returns `None` if the monitor needs no card.
+    pub fn choose(summary: &RunSummary<'_>) -> Option<MonitorReport> {
+        let active_findings = summary.moment.standing;
+        // Prefer a report that the clients contradict, and among those the one about the followed
+        // node.
+        let contradicted = active_findings
+            .iter()
+            .filter_map(|finding| MonitorReport::from_finding(summary, finding))
+            .min_by_key(|report| !is_followed(summary, report.node));
+        if contradicted.is_some() {
+            return contradicted;
         }
+
+        // A gray fault concerns the monitor from the start, before enough requests have failed to
+        // prove it.
+        match unhealed_faults(summary.moment).rfind(|fault| is_gray(fault)) {
+            Some(fault) => MonitorReport::on_target(summary, fault),
+            None if summary.shows_monitor => MonitorReport::routine(summary),
+            None => None,
+        }
+    }
+
+    /// Returns the report behind a finding of a gray failure or a false alarm. Ignores a *plain
+    /// outage*: a finding about a node that is simply crashed, paused, partitioned or recovering.
+    fn from_finding(summary: &RunSummary<'_>, finding: &Finding) -> Option<MonitorReport> {
+        let (Subject::Node(node) | Subject::Pair(node, _)) = finding.subject else { return None };
+        let is_kind = |kind| {
+            properties::is(finding, &[kind]) && !is_plain_outage(summary.moment.session, finding)
+        };
+        if is_kind(&gray_failure::KIND) && summary.assessment.is_error(finding) {
+            Some(MonitorReport { node, is_healthy: true, is_contradicted: true })
+        } else if is_kind(&false_alarm::KIND) {
+            Some(MonitorReport { node, is_healthy: false, is_contradicted: true })
+        } else {
+            None
+        }
+    }
+
+    /// Returns the report on a fault's target.
+    fn on_target(summary: &RunSummary<'_>, fault: &Fault) -> Option<MonitorReport> {
+        let run = summary.moment;
+        if run.scene.monitors == 0 {
+            return None;
+        }
+        let targets = run.session.targets_of(fault.id)?;
+        let followed = targets.iter().find(|node| is_followed(summary, **node));
+        let node = *followed.or(targets.first())?;
+        let is_healthy = !client_status::is_reported(summary, node);
+        Some(MonitorReport { node, is_healthy, is_contradicted: false })
+    }
+
+    /// Returns the monitor's alarm, or else its report on the faulty node or the leader.
+    fn routine(summary: &RunSummary<'_>) -> Option<MonitorReport> {
+        let mut nodes = summary.moment.scene.nodes.iter().map(|node| node.address);
+        let unhealthy = nodes.find(|node| client_status::is_reported(summary, *node));
+        let leader = summary.rightful().map(|leader| leader.address);
+        let node = unhealthy.or(summary.faulty_node()).or(leader)?;
+        Some(MonitorReport { node, is_healthy: unhealthy.is_none(), is_contradicted: false })
+    }
+
+    pub fn sentence(self) -> String {
+        let state = match (self.is_healthy, self.is_contradicted) {
+            (true, true) => "healthy, although its clients suffer",
+            (true, false) => "healthy",
+            (false, false) => "unhealthy",
+            (false, true) => "down, although it serves its clients",
+        };
+        format!("The monitor reports {} as {state}.", self.node)
     }
 
     pub fn card(self, size: Size) -> Card {
-        let (border, style) = if self.is_error {
-            (StyleRole::Error, StyleRole::Error)
-        } else {
-            (StyleRole::Border, StyleRole::Text)
-        };
-        let state = match (self.is_healthy, self.is_error) {
+        let state = match (self.is_healthy, self.is_contradicted) {
             (true, _) => "healthy",
             (false, true) => "down",
             (false, false) => "ALARM",
         };
-        let verdict = format!("{} {state}", self.node);
-        let (border, lines) = ((BorderStyle::Round, border), vec![vec![(style, verdict)]]);
-        Card { border, lines, ..Card::new("monitor", size) }
+        let border_style = if self.is_contradicted { StyleRole::Error } else { StyleRole::Border };
+        let text_style = if self.is_contradicted { StyleRole::Error } else { StyleRole::Text };
+        Card {
+            border: (BorderStyle::Round, border_style),
+            lines: vec![vec![(text_style, format!("{} {state}", self.node))]],
+            ..Card::new("monitor", size)
+        }
     }
 }
 
-pub(super) fn dissent(summary: &RunSummary<'_>) -> Option<Dissent> {
-    let run = summary.moment;
-    let is_followed = |node: Address| summary.topic == node.node().map(Topic::Member);
-    let found = run.standing.iter().filter_map(|finding| {
-        let (Subject::Node(node) | Subject::Pair(node, _)) = finding.subject else { return None };
-        let is = |kind| properties::is(finding, &[kind]) && !is_plain_outage(run.session, finding);
-        let is_healthy = is(&gray_failure::KIND) && summary.assessment.is_error(finding);
-        (is_healthy || is(&false_alarm::KIND)).then_some(Dissent {
-            node,
-            is_healthy,
-            is_error: true,
-        })
-    });
-    // A gray fault is about the monitor from the start, before enough requests have failed to prove it.
-    found.min_by_key(|dissent| !is_followed(dissent.node)).or_else(|| {
-        let is_gray = |spec: &FaultSpec| {
-            matches!(spec.inner(), FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. })
-        };
-        let mut faults = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-        let Some((fault, _)) = faults.rfind(|(fault, _)| is_gray(&fault.spec)) else {
-            return plain_verdict(summary);
-        };
-        let targets = run.session.targets_of(fault.id)?;
-        let followed = targets.iter().find(|node| is_followed(**node));
-        let node = *followed.or(targets.first())?;
-        let is_healthy = !client_status::is_reported(summary, node);
-        (run.scene.monitors > 0).then_some(Dissent { node, is_healthy, is_error: false })
-    })
+/// Returns whether this node is the current *topic*, to which the picture limits its arrows.
+fn is_followed(summary: &RunSummary<'_>, node: Address) -> bool {
+    summary.topic == node.node().map(Topic::Member)
 }
 
-/// Returns the monitor's alarm, or else its verdict on the node that serves the clients.
-fn plain_verdict(summary: &RunSummary<'_>) -> Option<Dissent> {
-    if !summary.shows_monitor {
-        return None;
-    }
-    let mut nodes = summary.moment.scene.nodes.iter().map(|node| node.address);
-    let reported = nodes.find(|node| client_status::is_reported(summary, *node));
-    let leader = summary.rightful().map(|leader| leader.address);
-    let node = reported.or(summary.hit_node()).or(leader)?;
-    Some(Dissent { node, is_healthy: reported.is_none(), is_error: false })
+fn is_gray(fault: &Fault) -> bool {
+    matches!(fault.spec.inner(), FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. })
 }

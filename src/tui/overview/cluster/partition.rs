@@ -1,20 +1,29 @@
 //! The shape of a network partition, as read from the links that are cut.
+//!
+//! The simulator only knows directed links that drop every message. This module groups them into
+//! *walls*, which can be drawn as one line around a group of nodes. If every link between {n1, n2}
+//! and {n3, n4, n5} is cut in both directions, there is one wall, around n1 and n2.
 
 use std::collections::BTreeSet;
 
 use crate::sim::Address;
-use crate::sim::collections::Sort;
 use crate::tui::views::view_inputs::RunView;
 
 /// The links between nodes that drop every message, grouped as far as they form walls.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::tui::overview) struct Partition {
-    /// The groups that exchange no message with any other node. The largest is left out.
+    /// The sides: groups that exchange no message with any other node. The largest is left out.
     pub(super) walled: Vec<Vec<Address>>,
-    /// A group that is cut off from the rest of its side in one direction.
-    pub(super) one_way: Option<(Vec<Address>, Passes)>,
+    pub(super) one_way: Option<OneWay>,
     /// The other cut links, from sender to receiver.
     pub(super) cuts: BTreeSet<(Address, Address)>,
+}
+
+/// An asymmetric partition between a group and the rest of its side.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct OneWay {
+    pub group: Vec<Address>,
+    pub passes: Passes,
 }
 
 /// The direction in which messages still pass a wall.
@@ -26,65 +35,98 @@ pub(super) enum Passes {
 
 impl Partition {
     pub fn of(run: &RunView<'_>) -> Partition {
-        let links = run.scene.links.iter().filter(|link| link.cut && link.from != link.to);
-        let links = links.filter(|link| link.from.is_node() && link.to.is_node());
+        let cut_links = run.scene.links.iter().filter(|link| link.cut);
+
+        // If two sides are equally large, `new` puts the wall around the one with the first node.
+        // List the newest fault's targets first, so that their side gets the wall.
+        let newest_fault = cut_links.clone().map(|link| link.fault).max();
+        let targets =
+            newest_fault.and_then(|fault| run.session.targets_of(fault)).unwrap_or_default();
         let mut nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
-        // Of two equal sides, the first gets the wall, and that should be the target's.
-        let faults = run.scene.links.iter().filter(|link| link.cut).map(|link| link.fault);
-        let targets = faults.max().and_then(|fault| run.session.targets_of(fault));
-        nodes.order_by_key(|node| !targets.unwrap_or_default().contains(node));
-        Partition::new(nodes, links.map(|link| (link.from, link.to)).collect())
+        nodes.sort_by_key(|node| !targets.contains(node));
+
+        let cuts = cut_links
+            .filter(|link| link.from != link.to && link.from.is_node() && link.to.is_node())
+            .map(|link| (link.from, link.to))
+            .collect();
+        Partition::new(nodes, cuts)
     }
 
+    /// Groups `cuts`, the directed links that are cut, into walls and at most one asymmetric
+    /// partition.
     pub(super) fn new(nodes: Vec<Address>, mut cuts: BTreeSet<(Address, Address)>) -> Partition {
         if cuts.is_empty() {
             return Partition::default();
         }
-        let mut sides = sides(nodes, &cuts);
+
+        // The walls account for every cut between two sides.
+        let mut sides = connected_components(nodes, &cuts);
         let side_of = |node: &Address| sides.iter().position(|side| side.contains(node));
         cuts.retain(|(from, to)| side_of(from) == side_of(to));
-        let senders = Vec::from_iter(cuts.iter().map(|cut| cut.0).collect::<BTreeSet<_>>());
-        let receivers = Vec::from_iter(cuts.iter().map(|cut| cut.1).collect::<BTreeSet<_>>());
-        let mut ends = [&senders[..], &receivers].concat();
-        ends.order_by_key(|node| *node);
-        let is_one_way = cuts.len() == senders.len() * receivers.len() && sides.contains(&ends);
-        let one_way = is_one_way.then(|| {
+
+        let one_way = OneWay::from_cuts(&cuts, &sides);
+        if one_way.is_some() {
             cuts.clear();
-            if senders.len() <= receivers.len() {
-                (senders, Passes::Inwards)
-            } else {
-                (receivers, Passes::Outwards)
-            }
-        });
-        sides.order_by_key(Vec::len);
+        }
+
+        // The largest side needs no wall of its own.
+        sides.sort_by_key(Vec::len);
         sides.pop();
         Partition { walled: sides, one_way, cuts }
     }
 
-    /// Returns the number of sides that are cut off from each other.
+    /// Returns the number of sides that are partitioned from each other.
     pub fn sides(&self) -> usize {
         self.walled.len() + 1
     }
 
+    /// Returns whether a node is inside a wall.
     pub(super) fn encloses(&self, node: Address) -> bool {
-        let mut groups = self.walled.iter().chain(self.one_way.iter().map(|(group, _)| group));
-        groups.any(|group| group.contains(&node))
+        self.walled.iter().any(|side| side.contains(&node))
+            || self.one_way.as_ref().is_some_and(|one_way| one_way.group.contains(&node))
     }
 }
 
-/// Groups the nodes that are joined by links that work in at least one direction.
-fn sides(mut rest: Vec<Address>, cuts: &BTreeSet<(Address, Address)>) -> Vec<Vec<Address>> {
-    let mut sides = Vec::new();
-    while !rest.is_empty() {
-        let (mut side, mut next) = (vec![rest.remove(0)], 0);
-        while let Some(&node) = side.get(next) {
-            let is_cut =
-                |other: &Address| cuts.contains(&(node, *other)) && cuts.contains(&(*other, node));
-            side.extend(rest.extract_if(.., |other| !is_cut(other)));
+impl OneWay {
+    /// Recognises `cuts` that divide one side into senders and receivers, and cut every link from a
+    /// sender to a receiver. The smaller group gets the wall. For example, if n1→n2 and n1→n3 are
+    /// cut, n1 can only receive: the wall is around n1, and messages pass inwards.
+    fn from_cuts(cuts: &BTreeSet<(Address, Address)>, sides: &[Vec<Address>]) -> Option<OneWay> {
+        let senders: BTreeSet<Address> = cuts.iter().map(|(from, _)| *from).collect();
+        let receivers: BTreeSet<Address> = cuts.iter().map(|(_, to)| *to).collect();
+        let mut involved: Vec<Address> = senders.iter().chain(&receivers).copied().collect();
+        involved.sort_by_key(|node| *node);
+
+        let is_every_link_cut = cuts.len() == senders.len() * receivers.len();
+        if !is_every_link_cut || !sides.contains(&involved) {
+            return None;
+        }
+        Some(if senders.len() <= receivers.len() {
+            OneWay { group: senders.into_iter().collect(), passes: Passes::Inwards }
+        } else {
+            OneWay { group: receivers.into_iter().collect(), passes: Passes::Outwards }
+        })
+    }
+}
+
+/// Groups the nodes that are joined by links that work in at least one direction. Each group is
+/// sorted.
+fn connected_components(
+    mut unvisited: Vec<Address>,
+    cuts: &BTreeSet<(Address, Address)>,
+) -> Vec<Vec<Address>> {
+    let are_linked = |one, other| !cuts.contains(&(one, other)) || !cuts.contains(&(other, one));
+    let mut components = Vec::new();
+    while !unvisited.is_empty() {
+        // A breadth-first search, with the component itself as the queue.
+        let mut component = vec![unvisited.remove(0)];
+        let mut next = 0;
+        while let Some(&node) = component.get(next) {
+            component.extend(unvisited.extract_if(.., |other| are_linked(node, *other)));
             next += 1;
         }
-        side.order_by_key(|node| *node);
-        sides.push(side);
+        component.sort_by_key(|node| *node);
+        components.push(component);
     }
-    sides
+    components
 }

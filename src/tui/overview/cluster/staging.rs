@@ -1,105 +1,229 @@
-//! Puts a run's cards, walls and messages on a stage, and draws it.
+//! Draws a small cluster as a ring of cards, with its partitions and messages.
+//!
+//! This module fills in a `Stage`, which is plain data that refers to cards by index. The nodes'
+//! cards come first, then those of the clients and the monitor. After them come the *ports*: the
+//! single lines of the clients' card, at which each client's messages start and end.
+//!
+//! A *card* is the box of one node, of all clients, or of the monitor. *Outsiders* are the cards
+//! that are not nodes, and a *member* is a node, a client or a monitor. `draw` chooses the sizes
+//! (`Plan`), adds the cards, the partitions' walls and the messages, draws the stage, and builds
+//! the *key row*, the line of text beneath it.
+//!
+//! A *low* ring has fewer than `LOW_HEIGHT` rows, so it leaves out details. A message's arrow is
+//! explained by a *label* beside it, by an entry in the key row's *legend*, or by the key row's
+//! *sentence*. The key row also has *notes* about faults.
+
+use std::mem;
 
 use ratatui::layout::{Rect, Size};
 
 use super::key_row::KeyRow;
+use super::outsiders::{self, ClientsCard, MonitorReport};
+use super::packets::{ArrowBudget, Traffic};
 use super::seating::Plan;
-use super::{Frame, draw_list, fences, outsiders, packets};
-use crate::sim::Address;
+use super::{Frame, draw_list, fences};
+use crate::sim::{Address, EventId, NodeSnapshot};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
-use crate::tui::widgets::stage::{Card, Stage};
+use crate::tui::widgets::stage::{Card, Drawing, Packet, Stage};
 
-const ROLE_CARD: Size = Card::size_for(10, 1);
+/// The size of a card that shows only a node's role.
+const ROLE_CARD_SIZE: Size = Card::size_for(10, 1);
 
-/// Draws the cards and the messages. Returns what the key row has to add.
+/// Draws the cards and the messages, or a list of the nodes if no ring fits. Returns the key row
+/// that explains the picture.
 pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
-    let (summary, run) = (frame.summary, frame.summary.moment);
-    let dissent = outsiders::dissent(summary).filter(|_| !frame.options.asks);
-    let Some(plan) = Plan::find(frame, dissent.is_some(), area) else {
+    let run = frame.run();
+    let monitor =
+        if frame.is_question_open() { None } else { MonitorReport::choose(frame.summary) };
+    let Some(plan) = Plan::find(frame, monitor.is_some(), area) else {
         draw_list(area, frame);
-        return KeyRow { notes: fences::note(run).into_iter().collect(), ..KeyRow::default() };
+        let mut key = KeyRow::default();
+        key.notes.extend(fences::note(run));
+        return key;
     };
-    let nodes = run.scene.nodes.len();
-    let cards = run.scene.nodes.iter().map(|node| frame.nodes.card(node, plan.node, plan.is_low()));
-    let mut stage = Stage { cards: cards.collect(), ..Stage::default() };
-    let mut add = |card: Card| {
-        stage.outsiders.push(stage.cards.len());
-        stage.cards.push(card);
-        stage.cards.len() - 1
-    };
-    let clients =
-        plan.clients.map(|size| outsiders::Clients::read(summary, size, plan.has_bare_clients()));
-    let clients_at = clients.as_ref().map(|clients| add(clients.card.clone()));
-    let monitor_at = dissent.zip(plan.monitor).map(|(dissent, size)| add(dissent.card(size)));
-    // The monitor is on the far side from the node that it probes, to leave its probe room.
-    if dissent.is_some_and(|it| 2 * it.node.index() >= nodes && !nodes.is_multiple_of(2)) {
-        stage.outsiders.reverse();
-    }
-    let listed = clients.as_ref().map_or(&[][..], |clients| &clients.listed);
-    stage.ports = clients_at
-        .into_iter()
-        .flat_map(|card| (0..listed.len() as u16).map(move |line| (card, line)))
-        .collect();
-    let first_port = stage.cards.len();
-    let card_of = |who: Address| match who {
-        Address::Node(_) => Some(who.index()),
-        Address::Client(_) => clients_at,
-        Address::Monitor(_) => monitor_at,
-    };
-    (stage.fences, stage.cuts) = fences::read(run, &card_of);
-    let probed = dissent.map(|dissent| dissent.node);
-    let line_of = |who: Address| listed.iter().rposition(|client| *client == who);
-    let end_of = |who: Address| line_of(who).map(|line| first_port + line).or(card_of(who));
-    let traffic = packets::Traffic::read(frame, &end_of, probed, plan.room(nodes));
-    stage.packets = traffic.packets;
-    if traffic.sentence.is_some() && plan.room(nodes) == packets::Room::OneExchange {
-        stage.packets.iter_mut().for_each(|packet| packet.names.clear());
+
+    let mut stage = Stage::default();
+    let indices = add_cards(&mut stage, &plan, monitor, frame);
+    fences::add_to(&mut stage, run, &|member| indices.card_of(member));
+
+    let budget = plan.arrow_budget(run.scene.nodes.len());
+    let probed = monitor.map(|report| report.node);
+    let mut traffic = Traffic::read(frame, &|member| indices.endpoint_of(member), probed, budget);
+    stage.packets = mem::take(&mut traffic.packets);
+    let sentence_replaces_legend = traffic.sentence.is_some() && budget == ArrowBudget::OneExchange;
+    if sentence_replaces_legend {
+        remove_names(&mut stage.packets);
     }
     // In a low ring, a link is too short to be seen as a line.
-    stage.links = if plan.is_low() { Vec::new() } else { traffic.links };
+    if !plan.is_low() {
+        stage.links = mem::take(&mut traffic.links);
+    }
 
     let Some(seating) = stage.ring(plan.area) else { return KeyRow::default() };
     let drawing = stage.draw(&seating, &mut frame.canvas);
-    let members = run.scene.nodes.iter().map(|node| node.address).chain([Address::Monitor(1)]);
-    for (who, card) in members.filter_map(|who| Some((who, card_of(who)?))) {
-        frame.add_hit(drawing.cards[card].frame, who);
-    }
-    for (packet, area) in &drawing.handles {
-        let target = traffic.sends.get(*packet).map(|sent| Selection::Record(*sent));
-        frame.hits.extend(target.map(|target| Hit { area: *area, pane: Pane::Grid, target }));
-    }
-    let mut key =
-        KeyRow::explaining(&stage.packets, &drawing.unlabelled, traffic.legend.as_deref());
-    key.omitted = traffic.omitted;
+    add_hits(&drawing, &indices, &traffic.sends, frame);
+
+    let mut key = key_row(&stage.packets, &drawing.unlabelled, traffic, &plan);
     key.notes.extend(fences::note(run));
-    let is_needed =
-        !drawing.unlabelled.is_empty() || traffic.shows_fault || traffic.sentence.is_none();
-    key.sentence = traffic
-        .sentence
-        .or(dissent.map(outsiders::Dissent::sentence))
-        .or_else(|| outsiders::declined(summary));
-    key.is_sentence_optional = !is_needed && plan.is_low();
-    if let Some(card) = clients_at {
-        for (client, at) in listed.iter().zip(&drawing.cards[card].lines) {
-            frame.add_hit(*at, *client);
-        }
+    if key.sentence.is_none() {
+        key.sentence = fallback_sentence(monitor, frame);
     }
     key
 }
 
+/// Removes the messages' names. The legend lists only messages that have one.
+fn remove_names(packets: &mut [Packet]) {
+    for packet in packets {
+        packet.names.clear();
+    }
+}
+
+/// Returns a key row that explains the arrows. `unlabelled` has the indices of the packets that
+/// were drawn without a label.
+fn key_row(packets: &[Packet], unlabelled: &[usize], traffic: Traffic, plan: &Plan) -> KeyRow {
+    // A low ring omits the sentence if every arrow has a label and no fault has affected the main
+    // arrows.
+    let labels_suffice = unlabelled.is_empty() && !traffic.shows_fault;
+
+    let mut key = KeyRow::explaining(packets, unlabelled, traffic.legend.as_deref());
+    key.omitted = traffic.omitted;
+    key.is_sentence_optional = traffic.sentence.is_some() && labels_suffice && plan.is_low();
+    key.sentence = traffic.sentence;
+    key
+}
+
+/// Returns the sentence to show if none describes the arrows: the monitor's report, or else why
+/// writes are declined.
+fn fallback_sentence(monitor: Option<MonitorReport>, frame: &Frame<'_>) -> Option<String> {
+    match monitor {
+        Some(report) => Some(report.sentence()),
+        None => outsiders::declined_writes_sentence(frame.summary),
+    }
+}
+
+/// The indices of the cards and ports on a stage.
+#[derive(Default)]
+struct Indices {
+    clients_card: Option<usize>,
+    monitor_card: Option<usize>,
+    first_port: usize,
+    /// The client of each port.
+    listed_clients: Vec<Address>,
+}
+
+impl Indices {
+    fn card_of(&self, member: Address) -> Option<usize> {
+        match member {
+            Address::Node(_) => Some(member.index()),
+            Address::Client(_) => self.clients_card,
+            Address::Monitor(_) => self.monitor_card,
+        }
+    }
+
+    /// Returns where a member's messages start and end: its port if it has one, or else its card.
+    fn endpoint_of(&self, member: Address) -> Option<usize> {
+        match self.listed_clients.iter().rposition(|client| *client == member) {
+            Some(line) => Some(self.first_port + line),
+            None => self.card_of(member),
+        }
+    }
+}
+
+/// Adds all cards and ports to an empty stage.
+fn add_cards(
+    stage: &mut Stage,
+    plan: &Plan,
+    monitor: Option<MonitorReport>,
+    frame: &Frame<'_>,
+) -> Indices {
+    let nodes = &frame.scene().nodes;
+    stage.cards =
+        nodes.iter().map(|node| frame.node_cards.card(node, plan.node, plan.is_low())).collect();
+
+    let mut indices = Indices::default();
+    if let Some(size) = plan.clients {
+        let ClientsCard { card, listed } =
+            ClientsCard::read(frame.summary, size, plan.has_bare_clients());
+        let index = add_outsider(stage, card);
+        stage.ports = (0..listed.len() as u16).map(|line| (index, line)).collect();
+        indices.clients_card = Some(index);
+        indices.listed_clients = listed;
+    }
+    if let Some(report) = monitor
+        && let Some(size) = plan.monitor
+    {
+        indices.monitor_card = Some(add_outsider(stage, report.card(size)));
+        if belongs_above_clients(report, nodes.len()) {
+            // Outsiders are stacked from the top, and the monitor was added after the clients.
+            stage.outsiders.reverse();
+        }
+    }
+    indices.first_port = stage.cards.len();
+    indices
+}
+
+/// Returns whether the monitor goes above the clients, to leave room for its probe's arrow to a
+/// node in the bottom row.
+///
+/// The nodes go clockwise round the ring (see `widgets::stage::ring`). With an odd number, the
+/// middle one takes the right side, so the monitor shares the left side with the clients:
+///
+/// ```text
+/// monitor   n1   n2
+///                     n3
+/// clients   n5   n4
+/// ```
+fn belongs_above_clients(report: MonitorReport, node_count: usize) -> bool {
+    let shares_left_side = !node_count.is_multiple_of(2);
+    // The second half of the nodes forms the bottom row.
+    let probes_bottom_row = 2 * report.node.index() >= node_count;
+    shares_left_side && probes_bottom_row
+}
+
+/// Adds a card that is not a node's, and returns its index.
+fn add_outsider(stage: &mut Stage, card: Card) -> usize {
+    let index = stage.cards.len();
+    stage.cards.push(card);
+    stage.outsiders.push(index);
+    index
+}
+
+/// Makes the cards, the messages and the clients' lines clickable. `sends` has the trace record
+/// that sent each selectable message.
+fn add_hits(drawing: &Drawing, indices: &Indices, sends: &[EventId], frame: &mut Frame<'_>) {
+    let nodes = frame.scene().nodes.iter().map(|node| node.address);
+    for member in nodes.chain([Address::Monitor(1)]) {
+        if let Some(card) = indices.card_of(member) {
+            frame.add_hit(drawing.cards[card].frame, member);
+        }
+    }
+    for &(packet, area) in &drawing.packet_places {
+        if let Some(&send) = sends.get(packet) {
+            frame.hits.push(Hit { area, pane: Pane::Grid, target: Selection::Record(send) });
+        }
+    }
+    if let Some(card) = indices.clients_card {
+        for (client, line) in indices.listed_clients.iter().zip(&drawing.cards[card].lines) {
+            frame.add_hit(*line, *client);
+        }
+    }
+}
+
 /// Draws cards that have only a name and a role, and the messages between them.
 pub(super) fn draw_roles(area: Rect, frame: &mut Frame<'_>) {
-    let card = |node| {
-        let card = frame.nodes.card(node, ROLE_CARD, false);
-        let (ink, role) = card.role.clone();
-        let lines = role.into_iter().take(1).map(|it| vec![(ink, it)]).collect();
-        Card { border: card.border, name: card.name, lines, ..Card::new("", ROLE_CARD) }
-    };
-    let cards = frame.summary.moment.scene.nodes.iter().map(card).collect();
-    let card_of = |who: Address| who.is_node().then(|| who.index());
-    let traffic = packets::Traffic::read(frame, &card_of, None, packets::Room::OneHub);
+    let cards = frame.scene().nodes.iter().map(|node| role_card(node, frame)).collect();
+    let card_of = |member: Address| member.is_node().then(|| member.index());
+    let traffic = Traffic::read(frame, &card_of, None, ArrowBudget::OneHub);
     let stage = Stage { cards, packets: traffic.packets, links: traffic.links, ..Stage::default() };
     if let Some(seating) = stage.triangle(area) {
         stage.draw(&seating, &mut frame.canvas);
     }
+}
+
+/// Returns a card whose only line is the node's role.
+fn role_card(node: &NodeSnapshot, frame: &Frame<'_>) -> Card {
+    let Card { border, name, role: (style, wordings), .. } =
+        frame.node_cards.empty_card(node, ROLE_CARD_SIZE);
+    let lines = wordings.into_iter().take(1).map(|role| vec![(style, role)]).collect();
+    Card { border, name, lines, ..Card::new("", ROLE_CARD_SIZE) }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::packets::motion::Motion;
-use super::partition::{Partition, Passes};
+use super::partition::{OneWay, Partition, Passes};
 use super::playback::Playback;
 use crate::faults::Target;
 use crate::faults::classes::partition::SPLIT;
@@ -35,7 +35,7 @@ fn the_walls_and_cuts_stop_exactly_the_links_that_are_cut() {
         }
         let partition = Partition::new(nodes.clone(), cuts.clone());
         let is_stopped = |&(from, to): &(Address, Address)| {
-            let by_one_way = partition.one_way.as_ref().is_some_and(|(group, passes)| {
+            let by_one_way = partition.one_way.as_ref().is_some_and(|OneWay { group, passes }| {
                 let ends = (group.contains(&from), group.contains(&to));
                 ends == if *passes == Passes::Inwards { (true, false) } else { (false, true) }
             });

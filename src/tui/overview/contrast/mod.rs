@@ -1,16 +1,21 @@
-//! A comparison at rest: each run's deciding moment, above what has come of it since.
+//! The screen for a paused comparison of two runs.
+//!
+//! Each run has a column that shows its *deciding moment*, the event that best explains why the
+//! runs turn out differently: a sentence and a picture of that moment, and below them the run's
+//! present state and request totals.
 
 pub(crate) mod results;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::headline::Headline;
 use super::headline::walkthrough::verdict_word;
+use super::headline::{Headline, StyledWord};
 use super::illustration::Illustration;
-use super::side_by_side::{self, Lane, put_fitting};
+use super::side_by_side::{self, Lane};
 use super::summary::RunSummary;
-use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, lane_chart};
+use super::wordings::put_fitting;
+use super::{Controls, RowAllocator, footer, header, inside_margins, lane_chart, request_totals};
 use crate::english;
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, State};
@@ -22,143 +27,50 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::cells;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::sequence::ScrollKeys;
 use crate::tui::widgets::theme::StyleRole;
 
-/// On a lower screen, the pictures need the rows of the lanes.
-const LANES_FROM: u16 = 30;
+/// Minimum screen height for the lane charts, the timelines of faults, errors and failures. On a
+/// lower screen, the pictures need their rows.
+const LANE_CHARTS_MIN_HEIGHT: u16 = 30;
+/// How much lower the lane charts are here than in the overview.
+const LANE_CHARTS_ROWS_SAVED: u16 = 3;
+/// The rows for the sentence about a deciding moment.
 const CAPTION_ROWS: u16 = 3;
 
+/// The deciding moments and results of two runs.
 #[derive(Debug)]
 pub(crate) struct Contrast {
     /// This run, and the other.
     pub sides: [Side; 2],
-    /// `None` if the other run lacks the fault.
+    /// A sentence on how each run turned out. `None` if the other run lacks the fault.
     pub results: Option<[String; 2]>,
 }
 
+/// The column of one run.
 #[derive(Debug)]
 pub(crate) struct Side {
-    moment: Moment,
+    deciding_moment: Moment,
+    /// The picture of the deciding moment.
     illustration: Illustration,
-    /// The word for its verdict, if that says more than the usual one for its state.
-    word: Option<(&'static str, StyleRole)>,
-    pub shift: Option<Shift>,
+    /// The word for the run's verdict, if that says more than the headline's word for its state.
+    verdict_word: Option<StyledWord>,
+    /// How the fault differs from the first run's, if it does. Set only on the second run's side.
+    pub shift: Option<FaultDifference>,
 }
 
-/// How a fault differs from that of the first run.
+/// How a fault differs from the same fault in the first run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shift {
+pub(crate) enum FaultDifference {
+    /// It hits other nodes.
     OtherNodes(FaultId),
     /// It has been put off until the cluster has started.
     Later(FaultId),
 }
 
-fn word(run: &Assessment<'_>) -> Option<(&'static str, StyleRole)> {
-    let fault = run.fault()?;
-    let verdict = Verdict::of(run, None)?;
-    let is_detected =
-        fault.is_gray() && fault.healed.is_none() && fault.noticed_by_monitor().is_some();
-    let achieved = match verdict.outcome {
-        Outcome::Unsafe(_) => None,
-        Outcome::Unblocked => Some("UNLOCKED"),
-        outcome if is_detected && !outcome.is_calm() => Some("DETECTED"),
-        // Evidence against a liar is beside the point, which is that its lies have done no harm.
-        Outcome::Tolerated | Outcome::Delayed
-            if run.state == State::Exposed && verdict.caveat.is_none() =>
-        {
-            Some("TOLERATED")
-        }
-        _ => None,
-    };
-    achieved.map(|word| (word, StyleRole::Leader)).or_else(|| verdict_word(run, verdict))
-}
-
-impl Side {
-    pub fn of(run: &Assessment<'_>, moment: Moment) -> Side {
-        let illustration = Illustration::of_moment(run.session, &moment);
-        Side { moment, illustration, word: word(run), shift: None }
-    }
-
-    fn caption(&self, summary: &RunSummary<'_>) -> String {
-        let session = summary.moment.session;
-        let time = summary.when(self.moment.at);
-        let Some(event) = &self.moment.event else { return format!("At {time}:") };
-        let is_later = session
-            .record(event.record())
-            .is_some_and(|record| record.at + session.hop() < self.moment.at);
-        let preposition = if is_later { "By" } else { "At" };
-        format!("{preposition} {time}: {}", english::sentence(&wording::sentence(session, event)))
-    }
-
-    /// Returns the word for the present state, unless that is a violation from before the fault.
-    fn state(&self, summary: &RunSummary<'_>) -> Option<(String, StyleRole)> {
-        if matches!(summary.assessment.state, State::Unsafe(finding) if finding.at < summary.since)
-        {
-            return None;
-        }
-        if let Some((word, ink)) = self.word {
-            return Some((word.to_owned(), ink));
-        }
-        let headline = Headline::read(summary);
-        Some((headline.word, headline.ink))
-    }
-
-    fn draw(
-        &self,
-        name: &str,
-        summary: &RunSummary<'_>,
-        options: &ViewOptions<'_>,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
-        let mut rows = RowAllocator { remaining: area };
-        let mut canvas = Canvas { buf, theme: options.theme, area };
-        put_fitting(&mut canvas, (area.x, rows.top(1).y), [name], StyleRole::Title);
-        let mut room = rows.top(CAPTION_ROWS);
-        let caption = self.caption(summary);
-        if let Some(shift @ (Shift::OtherNodes(id) | Shift::Later(id))) = self.shift
-            && let Some(fault) = summary.assessment.faults.iter().find(|own| own.fault.id == id)
-        {
-            let hit = format!("{id} hits {}", names(&fault.targets, 4));
-            let hit = Names::of(summary.moment.session.scenario()).tell(&hit);
-            let time = summary.when(fault.onset);
-            let forms = match shift {
-                Shift::OtherNodes(_) => {
-                    vec![format!("Here, {hit}."), format!("Here, {id} hits other nodes.")]
-                }
-                Shift::Later(_) => vec![
-                    format!("Its first election is later, so {hit} at {time}."),
-                    format!("Slower start: {hit} at {time}."),
-                ],
-            };
-            put_fitting(&mut canvas, (room.x, room.y), forms, StyleRole::Active);
-            let needs_all_rows =
-                wrapped(&caption, area.width.into()).len() >= usize::from(CAPTION_ROWS);
-            room.y += 1;
-            if needs_all_rows {
-                rows.top(1);
-            } else {
-                room.height -= 1;
-            }
-        }
-        canvas.paragraph(room, StyleRole::Text, &caption);
-        let (style, totals) = side_by_side::request_totals(summary);
-        put_fitting(&mut canvas, (area.x, rows.bottom(1).y), totals, style);
-        let y = rows.bottom(1).y;
-        if let Some((word, ink)) = self.state(summary) {
-            let x = canvas.put(area.x, y, "Now: ", StyleRole::Muted);
-            canvas.put(x, y, &word, ink);
-        }
-        canvas.area = rows.remaining;
-        match &self.illustration {
-            Illustration::Messages(diagram) => diagram.draw(0, Default::default(), &mut canvas),
-            Illustration::Stage(still) => still.draw(options, rows.remaining, buf),
-        }
-    }
-}
-
 /// The runs of a comparison, and the text beneath them.
 pub(crate) struct Runs<'a> {
+    /// The name and view of each run.
     pub lanes: &'a [Lane<'a>],
     pub summaries: &'a [RunSummary<'a>],
     pub caption: &'a str,
@@ -166,8 +78,8 @@ pub(crate) struct Runs<'a> {
 
 impl Contrast {
     pub fn caption(&self) -> Option<String> {
-        let [own, other] = self.results.as_ref()?;
-        Some(format!("This run  → {own}.\nThe other → {other}."))
+        let [this, other] = self.results.as_ref()?;
+        Some(format!("This run  → {this}.\nThe other → {other}."))
     }
 
     /// Fills the screen. Returns the keys that can be clicked.
@@ -181,21 +93,156 @@ impl Contrast {
         hits: &mut Vec<Hit>,
     ) -> Vec<KeySpot> {
         cells::paint(buf, area, options.ink(StyleRole::Text));
-        let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
+        let area = inside_margins(area);
         let mut rows = RowAllocator { remaining: area };
-        draw_header(&runs.summaries[0], options, controls, rows.top(1), buf);
-        let buttons = draw_key_hints(controls, options, rows.bottom(1), buf);
-        let notice = controls.said.as_deref().filter(|notice| !notice.is_empty());
-        draw_notice(notice.or(Some(runs.caption)), options, &mut rows, buf);
-        if area.height >= LANES_FROM {
-            let height = (lane_chart::height(area) - 3).max(lane_chart::HEIGHT_MIN);
-            side_by_side::draw_lanes(runs.summaries, options, rows.bottom(height), buf, hits);
+        header::draw(&runs.summaries[0], options, controls, rows.top(1), buf);
+        let buttons = footer::draw_key_hints(controls, options, rows.bottom(1), buf);
+        let notice = controls.status_message_or(runs.caption);
+        footer::draw_notice(Some(notice), options, &mut rows, buf);
+
+        if area.height >= LANE_CHARTS_MIN_HEIGHT {
+            let height =
+                (lane_chart::height(area) - LANE_CHARTS_ROWS_SAVED).max(lane_chart::HEIGHT_MIN);
+            side_by_side::draw_lane_charts(runs.summaries, options, rows.bottom(height), buf, hits);
         }
-        let columns = side_by_side::divide(rows.remaining, 2, options, buf);
-        for (place, side) in self.sides.iter().enumerate() {
-            side.draw(runs.lanes[place].name, &runs.summaries[place], options, columns[place], buf);
+        let columns = side_by_side::draw_dividers(rows.remaining, 2, options, buf);
+        for (index, side) in self.sides.iter().enumerate() {
+            side.draw(runs.lanes[index].name, &runs.summaries[index], options, columns[index], buf);
         }
         options.theme.finish(buf.area, buf);
         buttons
     }
+}
+
+impl Side {
+    pub fn of(assessment: &Assessment<'_>, deciding_moment: Moment) -> Side {
+        let illustration = Illustration::of_moment(assessment.session, &deciding_moment);
+        let verdict_word = comparison_word(assessment);
+        Side { deciding_moment, illustration, verdict_word, shift: None }
+    }
+
+    fn draw(
+        &self,
+        name: &str,
+        summary: &RunSummary<'_>,
+        options: &ViewOptions<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+    ) {
+        let mut rows = RowAllocator { remaining: area };
+        let mut canvas = Canvas { buf, theme: options.theme, area };
+        put_fitting(&mut canvas, (area.x, rows.top(1).y), [name], StyleRole::Title);
+        self.draw_caption(summary, &mut rows, &mut canvas);
+
+        request_totals::describe(summary).draw(&mut canvas, (area.x, rows.bottom(1).y));
+        self.draw_present_state(summary, rows.bottom(1), &mut canvas);
+
+        canvas.area = rows.remaining;
+        match &self.illustration {
+            Illustration::Messages(diagram) => {
+                let no_scroll_keys = ScrollKeys::default();
+                diagram.draw(0, no_scroll_keys, &mut canvas);
+            }
+            Illustration::Stage(still) => still.draw(options, rows.remaining, buf),
+        }
+    }
+
+    /// Draws the sentence about the deciding moment, below a note if the runs' faults differ.
+    fn draw_caption(
+        &self,
+        summary: &RunSummary<'_>,
+        rows: &mut RowAllocator,
+        canvas: &mut Canvas<'_>,
+    ) {
+        let mut area = rows.top(CAPTION_ROWS);
+        let caption = self.caption(summary);
+        if let Some(note) = self.shift.and_then(|shift| shift.wordings(summary)) {
+            put_fitting(canvas, (area.x, area.y), note, StyleRole::Active);
+
+            // Move the caption down below the note. If the caption needs all its rows, the picture
+            // gives up one.
+            area.y += 1;
+            if wrapped(&caption, area.width.into()).len() < usize::from(CAPTION_ROWS) {
+                area.height -= 1;
+            } else {
+                rows.top(1);
+            }
+        }
+        canvas.paragraph(area, StyleRole::Text, &caption);
+    }
+
+    fn caption(&self, summary: &RunSummary<'_>) -> String {
+        let session = summary.session();
+        let moment = &self.deciding_moment;
+        let time = summary.when(moment.at);
+        let Some(event) = &moment.event else { return format!("At {time}:") };
+
+        // Write "By" if the event is more than one message delay before the picture.
+        let is_event_earlier = session
+            .record(event.record())
+            .is_some_and(|record| record.at + session.usual_message_delay() < moment.at);
+        let preposition = if is_event_earlier { "By" } else { "At" };
+        format!("{preposition} {time}: {}", english::sentence(&wording::sentence(session, event)))
+    }
+
+    /// Draws the word for the present state, unless that is a violation from before the fault.
+    fn draw_present_state(&self, summary: &RunSummary<'_>, row: Rect, canvas: &mut Canvas<'_>) {
+        if let State::Unsafe(finding) = summary.assessment.state
+            && finding.at < summary.since
+        {
+            return;
+        }
+        let x = canvas.put(row.x, row.y, "Now: ", StyleRole::Muted);
+        if let Some(word) = self.verdict_word {
+            canvas.put(x, row.y, word.text, word.style);
+        } else {
+            let headline = Headline::read(summary);
+            canvas.put(x, row.y, &headline.word, headline.ink);
+        }
+    }
+}
+
+impl FaultDifference {
+    /// Describes the difference, longest wording first. Returns `None` if the run lacks the fault.
+    fn wordings(self, summary: &RunSummary<'_>) -> Option<Vec<String>> {
+        let (FaultDifference::OtherNodes(id) | FaultDifference::Later(id)) = self;
+        let fault = summary.assessment.faults.iter().find(|assessed| assessed.fault.id == id)?;
+        let with_addresses = format!("{id} hits {}", names(&fault.targets, 4));
+        let clause = Names::of(summary.session().scenario()).tell(&with_addresses);
+        let time = summary.when(fault.onset);
+        Some(match self {
+            FaultDifference::OtherNodes(_) => {
+                vec![format!("Here, {clause}."), format!("Here, {id} hits other nodes.")]
+            }
+            FaultDifference::Later(_) => vec![
+                format!("Its first election is later, so {clause} at {time}."),
+                format!("Slower start: {clause} at {time}."),
+            ],
+        })
+    }
+}
+
+/// Returns the word for a run's verdict. A comparison prefers a word for what the run has achieved,
+/// such as DETECTED, to the headline's usual one.
+fn comparison_word(assessment: &Assessment<'_>) -> Option<StyledWord> {
+    let fault = assessment.fault()?;
+    let verdict = Verdict::of(assessment, None)?;
+    // A gray failure usually passes health checks, so a monitor that notices one is an achievement.
+    let is_detected =
+        fault.is_gray() && fault.healed.is_none() && fault.noticed_by_monitor().is_some();
+    let achievement = match verdict.outcome {
+        Outcome::Unsafe(_) => return verdict_word(assessment, verdict),
+        Outcome::Unblocked => "UNLOCKED",
+        // The fault is still doing harm, but the monitor has noticed it.
+        outcome if is_detected && !outcome.is_calm() => "DETECTED",
+        // That a Byzantine node was exposed matters less than that it has done no harm.
+        Outcome::Tolerated | Outcome::Delayed
+            if assessment.state == State::Exposed && verdict.caveat.is_none() =>
+        {
+            "TOLERATED"
+        }
+        _ => return verdict_word(assessment, verdict),
+    };
+    // Headlines use the `Leader` style for good news.
+    Some(StyledWord { text: achievement, style: StyleRole::Leader })
 }

@@ -1,4 +1,7 @@
-//! The two lines that say how the compared runs have fared.
+//! The two lines that say how each of the compared runs turned out.
+//!
+//! If the comparison adds or removes a *defence*, such as a circuit breaker, the lines give the
+//! measurement that the defence is meant to improve. Otherwise they give each run's verdict.
 
 use crate::english;
 use crate::lab::assessment::Assessment;
@@ -7,10 +10,10 @@ use crate::narration::lab_experiments::Comparison;
 use crate::narration::walkthrough::{Outcome, Reading, Verdict, wording};
 use crate::oracles::client_harm::Harm;
 
-/// The least number of further requests that have to suffer for that to be called a price.
+/// Minimum number of additional failed or slow requests that counts as the price of a defence.
 const PRICE_MIN: u64 = 10;
 
-/// What a defence leaves to be desired for the clients.
+/// The harm to clients that a defence adds or fails to prevent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Drawback {
     MoreFail,
@@ -20,13 +23,16 @@ enum Drawback {
 }
 
 impl Drawback {
+    /// Compares the requests of the runs with and without the defence.
     fn of(with: Counts, without: Counts) -> Option<Drawback> {
-        let suffering = |counts: Counts| u64::from(counts.slow + counts.failed());
+        let slow_or_failed = |counts: Counts| u64::from(counts.slow + counts.failed());
+        // `is_worse` asks whether its second count exceeds its first by more than noise, and by at
+        // least `PRICE_MIN`.
         if Harm::Failed.is_worse(without.failed().into(), with.failed().into(), PRICE_MIN) {
             Some(Drawback::MoreFail)
         } else if with.failed() > 0 {
             Some(Drawback::StillFail)
-        } else if Harm::Slow.is_worse(suffering(without), suffering(with), PRICE_MIN) {
+        } else if Harm::Slow.is_worse(slow_or_failed(without), slow_or_failed(with), PRICE_MIN) {
             Some(Drawback::MoreAreSlow)
         } else if with.slow > 0 {
             Some(Drawback::StillSlow)
@@ -36,7 +42,8 @@ impl Drawback {
     }
 }
 
-/// Words the results of this run and the other: by what a defence is meant to change, or else as verdicts.
+/// Returns the results of this run and of the other. `suggestion` is the comparison that the lab
+/// proposed, if the user chose that one. Returns `None` if there is no useful verdict.
 pub(crate) fn of(
     runs: &[Assessment<'_>; 2],
     suggestion: Option<&Comparison>,
@@ -44,47 +51,56 @@ pub(crate) fn of(
     if let Some(lines) = suggestion.and_then(|defence| of_defence(runs, defence)) {
         return Some(lines);
     }
-    let own = Verdict::of(&runs[0], None)?;
-    // The verdict on a latent fault would hide what the change has done about an earlier one.
-    if matches!(own.outcome, Outcome::Latent(_)) && runs[0].other_fault().is_some() {
+
+    let [this_run, other_run] = runs;
+    let this_verdict = Verdict::of(this_run, None)?;
+    // Give no results if the latest fault has had no effect and another fault is active. The
+    // verdict would say only "latent", and hide how the runs differ in handling that other fault.
+    if matches!(this_verdict.outcome, Outcome::Latent(_)) && this_run.other_fault().is_some() {
         return None;
     }
-    let other = Verdict::of(&runs[1], Some(own.guarantee))?;
-    Some([own, other].map(wording::verdict))
+    let other_verdict = Verdict::of(other_run, Some(this_verdict.guarantee))?;
+    Some([this_verdict, other_verdict].map(wording::verdict))
 }
 
-fn of_defence(runs: &[Assessment<'_>; 2], defence: &Comparison) -> Option<[String; 2]> {
+/// Gives the defence's measurement in each run, with a remark on the other run's clients. Returns
+/// `None` if either run has no measurement.
+fn of_defence(
+    [this_run, other_run]: &[Assessment<'_>; 2],
+    defence: &Comparison,
+) -> Option<[String; 2]> {
     let measure = defence.measure?;
-    let [own, other] =
-        runs.each_ref().map(|run| measure.read(run.session, run.faults.last()?.fault.id));
-    let readings = [own?, other?];
-    let mut lines = readings.map(wording::reading);
-    if readings[0].is_like(readings[1]) {
-        lines[1].push_str(": no difference in this run");
+    let this_reading = measure.read(this_run.session, this_run.faults.last()?.fault.id)?;
+    let other_reading = measure.read(other_run.session, other_run.faults.last()?.fault.id)?;
+    let other_counts = other_run.current.requests.counts;
+
+    let remark = if this_reading.is_like(other_reading) {
+        ": no difference in this run".to_owned()
     } else if defence.removes {
-        let wrong = runs[1].current.requests.counts.wrong();
-        if wrong > 0 {
-            lines[1] = format!("{}, with {}", lines[1], english::count(wrong, "wrong read"));
+        // The other run lacks the defence, so mention any wrong reads that it has.
+        match other_counts.wrong() {
+            0 => String::new(),
+            wrong => format!(", with {}", english::count(wrong, "wrong read")),
         }
     } else {
-        let drawback =
-            Drawback::of(runs[1].current.requests.counts, runs[0].current.requests.counts);
-        lines[1].push_str(caveat(readings[1], drawback));
-    }
-    Some(lines)
+        // The other run has the defence, so mention any harm that the defence adds or leaves.
+        let drawback = Drawback::of(other_counts, this_run.current.requests.counts);
+        drawback.map_or("", |drawback| caveat(other_reading, drawback)).to_owned()
+    };
+    Some([wording::reading(this_reading), wording::reading(other_reading) + &remark])
 }
 
-const fn caveat(reading: Reading, drawback: Option<Drawback>) -> &'static str {
-    use Drawback as D;
+/// Returns the clause to append to a defence's measurement. If that is the time until an alarm, the
+/// clause points out that detecting a fault does not repair it.
+const fn caveat(reading: Reading, drawback: Drawback) -> &'static str {
     match (reading, drawback) {
-        (_, None) => "",
-        (Reading::Alarm(_), Some(D::MoreFail | D::StillFail)) => {
+        (Reading::Alarm(_), Drawback::MoreFail | Drawback::StillFail) => {
             ". That only detects: requests still fail"
         }
-        (Reading::Alarm(_), Some(_)) => ". That only detects: requests stay slow",
-        (_, Some(D::MoreFail)) => ". The price: more requests fail",
-        (_, Some(D::MoreAreSlow)) => ". The price: more requests are slow",
-        (_, Some(D::StillFail)) => ", but requests still fail",
-        (_, Some(D::StillSlow)) => ", but some requests were still slow",
+        (Reading::Alarm(_), _) => ". That only detects: requests stay slow",
+        (_, Drawback::MoreFail) => ". The price: more requests fail",
+        (_, Drawback::MoreAreSlow) => ". The price: more requests are slow",
+        (_, Drawback::StillFail) => ", but requests still fail",
+        (_, Drawback::StillSlow) => ", but some requests were still slow",
     }
 }

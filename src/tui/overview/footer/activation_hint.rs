@@ -1,4 +1,5 @@
-//! The hint for a latent fault: how to activate it.
+//! The footer's suggestion for a latent fault, which is one that has had no effect yet: the keys
+//! that would activate it.
 
 use super::next_step_hint::Next;
 use crate::faults::Target;
@@ -9,52 +10,64 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::Keymap;
 
+/// The digits of the keys that inject these two failure classes.
+const CRASH_STOP_DIGIT: char = '1';
+const CRASH_RECOVERY_DIGIT: char = '2';
+
 /// What is known about how to activate a latent fault.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Advice {
     pub fault: FaultId,
+    /// The node that has the fault.
     pub node: Address,
-    /// What has activated it in a copy of the run.
+    /// The action that activated the fault in a copy of the run.
     pub trigger: Option<Trigger>,
-    /// Whether nothing is left to try.
+    /// Whether the search for a trigger has finished.
     pub is_final: bool,
 }
 
 /// Returns the keys that activate a latent fault, and what they do.
 pub(super) fn hint(advice: Advice, selected: &Target, keymap: &Keymap) -> Next {
     let Advice { fault, node, trigger, is_final } = advice;
-    let next = |key, asks| Next { key, asks, hint: String::new() };
-    let manual = |command| {
-        let [toggle, own] = [Command::Manual, command].map(|own| keymap.in_lab().name(own));
-        format!("{toggle} {own} {toggle}")
+    let Some(trigger) = trigger else {
+        return Next::without_keys(if is_final {
+            format!("{fault} is latent. Reruns have found no way to activate it on this node.")
+        } else {
+            format!("{fault} is latent so far. Will it act?")
+        });
     };
-    let (keys, action) = match trigger {
-        None if is_final => {
-            let text = "Reruns have found no way to activate it on this node.";
-            return next(String::new(), format!("{fault} is latent. {text}"));
-        }
-        None => return next(String::new(), format!("{fault} is latent so far. Will it act?")),
-        Some(Trigger::Wait) => {
+
+    // In an instruction, `#` is a placeholder for the faulty node.
+    let (keys, instruction) = match trigger {
+        Trigger::Wait => {
             let text = format!("{fault} is latent, but will act by itself. Speed up to get there.");
-            return next(keymap.key(Action::Faster), text);
+            return Next::new(keymap.key(Action::Faster), text);
         }
-        Some(Trigger::Failover) => {
+        Trigger::Failover => {
             let text =
                 format!("{fault} is latent. To activate it, select the leader and crash it.");
-            return next(keymap.key(Action::Class('1')), text);
+            return Next::new(keymap.key(Action::Class(CRASH_STOP_DIGIT)), text);
         }
-        Some(Trigger::Elect) => (manual(Command::TimeOut), "let # time out and lead"),
-        Some(Trigger::Write) => (manual(Command::Write), "send # a write"),
-        Some(Trigger::Read) => (manual(Command::Read), "send # a read"),
-        Some(Trigger::Restart) => (
-            format!("{} {}", keymap.key(Action::Class('2')), crash_recovery::DISK_KEPT.letter),
-            "restart #",
-        ),
+        Trigger::Elect => (manual_mode_keys(Command::TimeOut, keymap), "let # time out and lead"),
+        Trigger::Write => (manual_mode_keys(Command::Write, keymap), "send # a write"),
+        Trigger::Read => (manual_mode_keys(Command::Read, keymap), "send # a read"),
+        Trigger::Restart => {
+            let class_key = keymap.key(Action::Class(CRASH_RECOVERY_DIGIT));
+            (format!("{class_key} {}", crash_recovery::DISK_KEPT.letter), "restart #")
+        }
     };
-    let action = if *selected == Target::Node(node) {
-        action.replace('#', &node.to_string())
+    let instruction = if *selected == Target::Node(node) {
+        instruction.replace('#', &node.to_string())
     } else {
-        format!("select {node} and {}", action.replace('#', "it"))
+        format!("select {node} and {}", instruction.replace('#', "it"))
     };
-    next(keys, format!("{fault} is latent. To activate it, {action}."))
+    Next::new(keys, format!("{fault} is latent. To activate it, {instruction}."))
+}
+
+/// Returns the keys that enter manual mode, run a command and leave manual mode again. In manual
+/// mode, the user can make a node time out or send it a request.
+fn manual_mode_keys(command: Command, keymap: &Keymap) -> String {
+    let toggle_key = keymap.in_lab().name(Command::Manual);
+    let command_key = keymap.in_lab().name(command);
+    format!("{toggle_key} {command_key} {toggle_key}")
 }

@@ -17,25 +17,31 @@ pub(crate) fn rows<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Vec<Row<'a>> {
-    let active = faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-    let active: Vec<&str> = active.map(|(fault, _)| faults::class(&fault.spec).title()).collect();
+    let unhealed = faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
+    let active_classes: Vec<&str> =
+        unhealed.map(|(fault, _)| faults::class(&fault.spec).title()).collect();
+
+    // A digit may open a menu with a second class. The bar names only the first.
     let classes = ('1'..='9').filter_map(|digit| action::classes(digit).next());
-    let hints = classes.map(|it| (keymap.key(Action::Class(it.digit)), it.title().to_owned()));
-    let row = |hints: Vec<KeyHint>| {
-        let mut row = Row::new(theme);
-        for (key, title) in hints {
-            let [bold, plain] = if active.contains(&&*title) {
-                [StyleRole::Selection; 2]
-            } else {
-                [StyleRole::Title, StyleRole::Text]
-            };
-            row.add(StyleRole::Text, if row.is_empty() { "" } else { "  " });
-            row.add_key((bold, &key), (plain, &title));
-        }
-        row
-    };
-    wrap_pieces(hints, |it| (GAP, columns(it) - GAP), width.into(), (0, 0))
-        .into_iter()
-        .map(row)
-        .collect()
+    let hints =
+        classes.map(|class| (keymap.key(Action::Class(class.digit)), class.title().to_owned()));
+    // `columns` includes the gap after a hint, but `wrap_pieces` wants the two widths apart.
+    let gap_and_width = |hint: &KeyHint| (GAP, columns(hint) - GAP);
+    let no_indents = (0, 0);
+    let lines = wrap_pieces(hints, gap_and_width, width.into(), no_indents);
+    lines.iter().map(|hints| styled_row(hints, &active_classes, theme)).collect()
+}
+
+fn styled_row<'a>(hints: &[KeyHint], active_classes: &[&str], theme: &'a Theme) -> Row<'a> {
+    let mut row = Row::new(theme);
+    for (key, title) in hints {
+        let (key_style, title_style) = if active_classes.contains(&title.as_str()) {
+            (StyleRole::Selection, StyleRole::Selection)
+        } else {
+            (StyleRole::Title, StyleRole::Text)
+        };
+        row.add(StyleRole::Text, if row.is_empty() { "" } else { "  " });
+        row.add_key((key_style, key), (title_style, title));
+    }
+    row
 }

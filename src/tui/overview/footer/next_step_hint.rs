@@ -1,4 +1,12 @@
 //! Suggests what to try next: a question, and the key to press to find the answer.
+//!
+//! A protocol can have a *tour*, which is a fixed series of experiments: inject a fault, watch it,
+//! heal it, and compare the run with a variant. While the user follows the tour, the suggestion is
+//! its next step. Otherwise it depends on the state of the run, and if nothing needs attention, it
+//! is a class of failure that the user has not tried.
+//!
+//! `with_tour` is the entry point, and `read` chooses the suggestion outside the tour. Throughout,
+//! `selected` is the target that the next fault would hit.
 
 use super::activation_hint::{self, Advice};
 use crate::english;
@@ -6,14 +14,15 @@ use crate::faults;
 use crate::faults::Target;
 use crate::faults::classes::gray;
 use crate::incidents::Repair;
-use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
+use crate::lab::{Origin, Session};
 use crate::narration::lab_experiments::{Comparison, LabExperiment};
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
 use crate::tui::input::action::Action;
 use crate::tui::input::{action, command::Command, keymap::Keymap};
+use crate::tui::overview::is_service_graph;
 use crate::tui::overview::summary::RunSummary;
 
 /// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`
@@ -26,7 +35,8 @@ const PROMPTS: [(char, &str); 9] = [
     ('5', "Make # fail requests but pass health checks."),
     ('7', "Cut the power to a whole zone. Is a quorum left?"),
     ('9', "Send ten times as many requests. What fails first?"),
-    // These two come last: no repair undoes a lie, and a restarted follower stays the target.
+    // These two come last. Healing does not undo a Byzantine node's messages, and after a restart
+    // the target remains the restarted node, which is now a follower.
     ('6', "Make # send conflicting messages. Is it detected?"),
     ('2', "Crash and restart #. What is its role afterwards?"),
 ];
@@ -40,9 +50,11 @@ const SERVICE_PROMPTS: [(char, &str); 9] = [
     ('8', "Partition #. Which timeout expires first?"),
     ('9', "Send ten times as many requests. What fails first?"),
     ('3', "Drop half of #'s messages. How many retries follow?"),
-    ('7', "Cut the power to a whole zone. What is left?"),
+    ('7', ZONE_PROMPT_WITHOUT_QUORUM),
     ('6', "Make # return wrong responses. Is it detected?"),
 ];
+
+const ZONE_PROMPT_WITHOUT_QUORUM: &str = "Cut the power to a whole zone. What is left?";
 
 /// A suggestion in the footer for what the user could try next.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,18 +67,31 @@ pub struct Next {
     pub hint: String,
 }
 
-/// Where the user is in the protocol's experiments.
+impl Next {
+    pub(super) const fn new(keys: String, prompt: String) -> Next {
+        Next { key: keys, asks: prompt, hint: String::new() }
+    }
+
+    pub(super) const fn without_keys(prompt: String) -> Next {
+        Next::new(String::new(), prompt)
+    }
+}
+
+/// The user's next step in the tour.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum TourStep {
+    /// Inject the experiment's fault.
     Begin(&'static LabExperiment),
-    /// A walkthrough has not come to its verdict. Its fault need not be an experiment's.
+    /// Wait for the verdict on a fault, which need not be an experiment's.
     Watch(Option<&'static LabExperiment>),
-    /// The same after the repair of a fault of the user's own choice.
+    /// Wait for the verdict on healing a fault that the user chose.
     WatchRepair(FaultId),
     Heal,
+    /// Activate a latent fault.
     Activate(Advice),
-    /// The run is an incident. It has the repair that is possible now, if any.
+    /// Repair a real incident. Holds the repair that is possible now, if any.
     Repair(Option<&'static Repair>),
+    /// Wait for the cluster to recover before the next experiment.
     Recover,
     Compare(&'static Comparison),
     /// The run has become unsafe or has not recovered, and its comparison has been seen.
@@ -75,77 +100,28 @@ pub(crate) enum TourStep {
     Done,
 }
 
-/// Suggests the next step of the experiments, or else whatever `read` does.
+/// Suggests the next step of the tour. If there is none, falls back to `read`.
 pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Next {
-    if let Some(asks) = waiting_for_leader(summary) {
-        return Next { asks, ..Next::default() };
+    if let Some(prompt) = waiting_for_leader(summary) {
+        return Next::without_keys(prompt);
     }
-    let usual = || read(summary, selected, &|it| keymap.key(it));
-    let (key, asks) = match (summary.tour_step, summary.assessment.faults.last()) {
-        (Some(TourStep::Begin(it)), _) => {
-            let key = digit_keys(summary, it, selected, keymap)
-                .unwrap_or_else(|| keymap.in_lab().hint(&[Command::LabExperiment]));
-            // An older keymap may use the key for something else.
-            if key.is_empty() {
-                return usual();
-            }
-            (key, format!("{} {}", it.action, it.question))
-        }
-        (Some(TourStep::Watch(lab_experiment)), Some(AssessedFault { fault, .. })) => {
-            let (class, variant) = (faults::class(&fault.spec), fault.spec.title());
-            let variant =
-                if class.variants.len() > 1 { format!(" ({variant})") } else { String::new() };
-            let question = lab_experiment.map_or("Is it tolerated?", |own| &own.question);
-            (String::new(), format!("{}: {}{variant}. {question}", fault.id, class.title()))
-        }
-        (Some(TourStep::WatchRepair(fault)), _) => {
-            (String::new(), format!("{fault} is healed. Does the cluster recover?"))
-        }
-        (Some(TourStep::Heal), Some(it)) if summary.selected_faults == [it.fault.id] => {
-            let why = keymap.key(Action::Why);
-            (
-                keymap.key(Action::Heal),
-                format!("Heal {} to go on, or first press {why} for an explanation.", it.fault.id),
-            )
-        }
-        (Some(TourStep::Activate(advice)), _) => {
-            return activation_hint::hint(advice, selected, keymap);
-        }
-        (Some(TourStep::Repair(Some(repair))), _) => (
-            keymap.key(Action::Heal),
-            format!("{}. What changes?", english::capitalised(&repair.does)),
-        ),
-        (Some(TourStep::Repair(None)), _) => {
-            return untried_class(summary, selected, &|action| keymap.key(action));
-        }
-        (Some(TourStep::Recover), Some(it)) => {
-            (String::new(), format!("{} is healed. The next experiment follows.", it.fault.id))
-        }
-        (Some(TourStep::Compare(it)), _) => (keymap.key(Action::Compare), it.hint.clone()),
-        (Some(TourStep::Restart), _) => {
-            let reason = if summary.assessment.all_findings().any(Finding::is_safety) {
-                "Healing does not undo a violation."
-            } else {
-                "The cluster has not recovered."
-            };
-            (keymap.key(Action::Again), format!("{reason} Restart to try the next class."))
-        }
-        (Some(TourStep::Done), _) => return untried_class(summary, selected, &|it| keymap.key(it)),
-        _ => return usual(),
-    };
-    Next { key, asks, hint: String::new() }
+    tour_hint(summary, selected, keymap)
+        .unwrap_or_else(|| read(summary, selected, &|action| keymap.key(action)))
 }
 
-/// Names the faults that the user has aimed at the leader after an earlier fault removed it.
+/// Returns a prompt if the user has aimed faults at the leader while there is none, so that they
+/// have hit no node yet.
 fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
-    let waiting = summary.assessment.faults.iter().skip(1).filter(|fault| {
-        fault.fault.origin == Origin::Hand
-            && fault.fault.spec.wants_leader()
-            && fault.targets.is_empty()
-            && fault.healed.is_none()
-            && !fault.is_armed
+    // Skip the first fault: this is about faults that wait because an earlier one removed the
+    // leader. An armed fault waits for a trigger of its own, and not for a leader.
+    let waiting = summary.assessment.faults.iter().skip(1).filter(|assessed| {
+        assessed.fault.origin == Origin::Hand
+            && assessed.fault.spec.wants_leader()
+            && assessed.targets.is_empty()
+            && assessed.healed.is_none()
+            && !assessed.is_armed
     });
-    let ids: Vec<FaultId> = waiting.map(|fault| fault.fault.id).collect();
+    let ids: Vec<FaultId> = waiting.map(|assessed| assessed.fault.id).collect();
     let subject = match ids[..] {
         [] => return None,
         [only] => format!("{only} waits"),
@@ -155,132 +131,240 @@ fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
     Some(format!("{subject} for the next leader. To hit a node now, select it first."))
 }
 
-/// Returns the keys of a failure class that inject an experiment's fault into a fresh cluster.
-fn digit_keys(
+/// Returns the suggestion for the current step of the tour, if there is one and it can be taken.
+fn tour_hint(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Option<Next> {
+    let newest_fault = summary.assessment.faults.last();
+    Some(match summary.tour_step? {
+        TourStep::Begin(experiment) => {
+            let keys = class_keys(summary, experiment, selected, keymap)
+                .unwrap_or_else(|| keymap.in_lab().hint(&[Command::LabExperiment]));
+            // The command has no key if an older keymap uses that key for something else.
+            if keys.is_empty() {
+                return None;
+            }
+            Next::new(keys, format!("{} {}", experiment.action, experiment.question))
+        }
+        TourStep::Watch(experiment) => Next::without_keys(watch_prompt(newest_fault?, experiment)),
+        TourStep::WatchRepair(fault) => {
+            Next::without_keys(format!("{fault} is healed. Does the cluster recover?"))
+        }
+        TourStep::Heal => {
+            let fault = newest_fault?.fault.id;
+            // Suggest the heal key only if it would heal exactly this fault.
+            if summary.selected_faults != [fault] {
+                return None;
+            }
+            let why = keymap.key(Action::Why);
+            let prompt = format!("Heal {fault} to go on, or first press {why} for an explanation.");
+            Next::new(keymap.key(Action::Heal), prompt)
+        }
+        TourStep::Activate(advice) => activation_hint::hint(advice, selected, keymap),
+        TourStep::Repair(Some(repair)) => {
+            let prompt = format!("{}. What changes?", english::capitalised(&repair.does));
+            Next::new(keymap.key(Action::Heal), prompt)
+        }
+        TourStep::Recover => {
+            let fault = newest_fault?.fault.id;
+            Next::without_keys(format!("{fault} is healed. The next experiment follows."))
+        }
+        TourStep::Compare(comparison) => {
+            Next::new(keymap.key(Action::Compare), comparison.hint.clone())
+        }
+        TourStep::Restart => {
+            let reason = if summary.assessment.all_findings().any(Finding::is_safety) {
+                "Healing does not undo a violation."
+            } else {
+                "The cluster has not recovered."
+            };
+            Next::new(keymap.key(Action::Again), format!("{reason} Restart to try the next class."))
+        }
+        TourStep::Repair(None) | TourStep::Done => {
+            suggest_untried_class(summary, selected, &|action| keymap.key(action))
+        }
+    })
+}
+
+/// Names a fault, and asks the question that the user should keep in mind while watching it.
+fn watch_prompt(assessed: &AssessedFault, experiment: Option<&LabExperiment>) -> String {
+    let fault = &assessed.fault;
+    let class = faults::class(&fault.spec);
+    let variant =
+        if class.variants.len() > 1 { format!(" ({})", fault.spec.title()) } else { String::new() };
+    let question = experiment.map_or("Is it tolerated?", |experiment| &experiment.question);
+    format!("{}: {}{variant}. {question}", fault.id, class.title())
+}
+
+/// Returns the keys of a failure class that inject exactly an experiment's fault. There are none
+/// unless the leader is selected and the run has no faults yet.
+fn class_keys(
     summary: &RunSummary<'_>,
-    lab_experiment: &LabExperiment,
+    experiment: &LabExperiment,
     selected: &Target,
     keymap: &Keymap,
 ) -> Option<String> {
-    let (scenario, variant) =
-        (summary.moment.session.scenario(), faults::variant(&lab_experiment.fault));
-    let leader = summary.assessment.cluster.leaders.first().map(|it| Target::Node(it.0));
-    let is_leader = *selected == Target::Leader || Some(selected) == leader.as_ref();
-    let is_same =
-        is_leader && (variant.make)(&Target::Leader, scenario.nodes) == lab_experiment.fault;
-    (is_same && summary.moment.faults.is_empty()).then_some(())?;
-    let digit = faults::class(&lab_experiment.fault).digit;
-    let (key, has_menu) = (
-        keymap.key(Action::Class(digit)),
-        action::menu_variants(digit, Some(scenario)).nth(1).is_some(),
-    );
-    Some(if has_menu { format!("{key} {}", variant.letter) } else { key })
+    let leader = summary.assessment.cluster.leaders.first().map(|(node, _)| Target::Node(*node));
+    let is_leader_selected = *selected == Target::Leader || Some(selected) == leader.as_ref();
+    if !is_leader_selected || !summary.view().faults.is_empty() {
+        return None;
+    }
+    let session = summary.session();
+    let variant = faults::variant(&experiment.fault);
+    // The class's key injects a fault with default parameters, which may not be the experiment's.
+    if (variant.make)(&Target::Leader, session.scenario().nodes) != experiment.fault {
+        return None;
+    }
+
+    let digit = faults::class(&experiment.fault).digit;
+    let key = keymap.key(Action::Class(digit));
+    Some(if opens_menu(digit, session) { format!("{key} {}", variant.letter) } else { key })
 }
 
-/// Chooses the next suggestion. `key` returns the name of the key bound to an action.
+/// Returns whether a failure class has several fault types, so that its key opens a menu.
+fn opens_menu(digit: char, session: &Session) -> bool {
+    action::menu_variants(digit, Some(session.scenario())).nth(1).is_some()
+}
+
+/// Chooses a suggestion from the state of the run. `key` returns the name of the key bound to an
+/// action.
+///
+/// The first of these that applies wins: wait for an armed fault to be triggered, step through an
+/// election, ask about a stale leader, ask why a failure happened, heal a fault, wait for the
+/// scenario's own fault, and inject a class that has not been tried.
 pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) -> String) -> Next {
-    let next = |action: Action, asks: String| Next { key: key(action), asks, hint: String::new() };
-    let is_service_graph = summary.moment.session.scenario().services().is_some();
-    let is_explained = !summary.moment.chains.is_empty();
-
-    let run = &summary.assessment;
-    if let Some(armed) = run.active_fault().filter(|it| it.is_armed) {
-        return Next {
-            asks: format!("{} is armed, and has not acted yet.", armed.fault.id),
-            ..Next::default()
-        };
-    }
-    let failed = run.failure().is_some();
-    if run.state == State::NoLeader && summary.gap.is_some() && !failed {
-        return next(Action::Next, "Step to the next event.".to_owned());
-    }
-    if let Some(Subject::Node(old)) = run.stale_leader_finding().map(|it| it.subject) {
-        return next(Action::Why, stale_leader_question(summary.moment.session, old));
-    }
-    let is_broken = run.violation().is_some();
-    if (failed || is_broken) && !is_explained {
-        return next(Action::Why, "How did this happen?".to_owned());
-    }
-    if run.active_fault().is_some() {
-        let [fault, others @ ..] = &summary.selected_faults[..] else {
-            let (key, asks) = (key(Action::Heal), "Heal all faults. What changes?".to_owned());
-            return Next { key: format!("{key} {key}"), asks, hint: String::new() };
-        };
-        let asks = match summary.moment.session.targets_of(*fault).unwrap_or_default() {
-            _ if !others.is_empty() => format!("Heal {selected}. What changes?"),
-            [one] if is_service_graph => {
-                format!("Heal {one}. Do its callers recover by themselves?")
-            }
-
-            [one] => format!("Heal {one}. What changes?"),
-            _ => format!("Heal {fault}. What changes?"),
-        };
-        return next(Action::Heal, asks);
-    }
-    // A prompt for one fault, followed by the scenario's own, would look like cause and effect.
-    let first = summary.moment.session.scenario().faults.iter().map(|it| it.at).min();
-    if let Some(at) = first
-        .filter(|it| it.0 > summary.moment.session.clock().0 && summary.moment.faults.is_empty())
+    let assessment = &summary.assessment;
+    let session = summary.session();
+    if let Some(active) = assessment.active_fault()
+        && active.is_armed
     {
-        return Next { asks: format!("This scenario injects a fault at {at}."), ..Next::default() };
+        return Next::without_keys(format!("{} is armed, and has not acted yet.", active.fault.id));
     }
-    untried_class(summary, selected, key)
+
+    let has_failed = assessment.failure().is_some();
+    let has_leaderless_period = summary.gap.is_some();
+    if assessment.state == State::NoLeader && has_leaderless_period && !has_failed {
+        return Next::new(key(Action::Next), "Step to the next event.".to_owned());
+    }
+    if let Some(finding) = assessment.stale_leader_finding()
+        && let Subject::Node(stale_leader) = finding.subject
+    {
+        return Next::new(key(Action::Why), stale_leader_question(session, stale_leader));
+    }
+
+    let has_violation = assessment.violation().is_some();
+    // `chains` holds the causal chains that an explanation has found.
+    let is_explained = !summary.view().chains.is_empty();
+    if (has_failed || has_violation) && !is_explained {
+        return Next::new(key(Action::Why), "How did this happen?".to_owned());
+    }
+    if assessment.active_fault().is_some() {
+        return suggest_healing(summary, selected, key(Action::Heal));
+    }
+
+    // Suggest no fault before the scenario's first scheduled one. If that followed the user's
+    // fault, it would look like its effect.
+    if summary.view().faults.is_empty()
+        && let Some(at) = session.scenario().faults.iter().map(|scheduled| scheduled.at).min()
+        && at.0 > session.clock().0
+    {
+        return Next::without_keys(format!("This scenario injects a fault at {at}."));
+    }
+    suggest_untried_class(summary, selected, key)
+}
+
+/// Suggests healing the faults on the selected target. If it has none, suggests pressing the key
+/// twice, which heals all faults.
+fn suggest_healing(summary: &RunSummary<'_>, selected: &Target, heal_key: String) -> Next {
+    let prompt = match summary.selected_faults[..] {
+        [] => {
+            let keys = format!("{heal_key} {heal_key}");
+            return Next::new(keys, "Heal all faults. What changes?".to_owned());
+        }
+        [fault] => match summary.session().targets_of(fault).unwrap_or_default() {
+            [node] if is_service_graph(summary.view()) => {
+                format!("Heal {node}. Do its callers recover by themselves?")
+            }
+            [node] => format!("Heal {node}. What changes?"),
+            _ => format!("Heal {fault}. What changes?"),
+        },
+        _ => format!("Heal {selected}. What changes?"),
+    };
+    Next::new(heal_key, prompt)
 }
 
 /// Suggests the first failure class that the user has not tried and that the lab would accept.
-fn untried_class(
+fn suggest_untried_class(
     summary: &RunSummary<'_>,
     selected: &Target,
     key: &dyn Fn(Action) -> String,
 ) -> Next {
-    let is_service_graph = summary.moment.session.scenario().services().is_some();
-    let leaders = summary.leaders();
-    let tried = |digit: char| {
-        let mut faults = summary.moment.faults.iter();
-        // A digit's menu may have a second class, which the prompt is not about.
-        let class = action::classes(digit).next().map(|it| it.name);
-        faults.any(|(fault, _)| Some(faults::class(&fault.spec).name) == class)
-            || class.is_some_and(|name| summary.tried_classes.contains(&name))
+    let session = summary.session();
+    let prompts = if is_service_graph(summary.view()) { SERVICE_PROMPTS } else { PROMPTS };
+    let untried = prompts
+        .into_iter()
+        .find(|(digit, _)| !has_tried(*digit, summary) && can_inject(*digit, selected, session));
+    let Some((digit, usual_prompt)) = untried else {
+        let prompt = "You have tried every class. Which protocol tolerates which?".to_owned();
+        return Next::new(key(Action::Table), prompt);
     };
-    let prompts = if is_service_graph { SERVICE_PROMPTS } else { PROMPTS };
-    let session = summary.moment.session;
-    let is_refused = |digit: char| {
-        let default = action::menu_variants(digit, Some(session.scenario())).next();
-        let fault = default.map(|(_, variant)| (variant.make)(selected, session.scenario().nodes));
-        fault.is_none_or(|fault| session.refusal(&fault).is_some())
-    };
-    let Some((digit, asks)) =
-        prompts.into_iter().find(|(digit, _)| !tried(*digit) && !is_refused(*digit))
-    else {
-        let asks = "You have tried every class. Which protocol tolerates which?".to_owned();
-        return Next { key: key(Action::Table), asks, hint: String::new() };
-    };
-    let has_roles = summary.assessment.cluster.has_stable_leader(session);
-    let asks = match digit {
-        '1' if summary.assessment.cluster.only_detects => "Crash #. Who notices?",
-        '2' if !has_roles && !is_service_graph => "Crash and restart #. What does it still know?",
-        '7' if summary.assessment.cluster.voting.is_none() => SERVICE_PROMPTS[7].1,
-        _ => asks,
-    };
-    let selected = match &summary.gray_target {
-        Some(server) if digit == gray::GRAY.digit => server,
+
+    let prompt = special_prompt(digit, summary).unwrap_or(usual_prompt);
+    // A gray failure acts only on client requests, so the lab may aim it at another node than the
+    // selected one.
+    let target = match &summary.gray_target {
+        Some(gray_target) if digit == gray::GRAY.digit => gray_target,
         _ => selected,
     };
-    let leader = leaders.iter().find(|leader| *selected == Target::Node(leader.address));
-    let target = match (selected, leader) {
-        (_, Some(leader)) => format!("the {}", summary.moment.words().role(leader.glance.role)),
-        (Target::Leader, _) if leaders.is_empty() => "a node".to_owned(),
-        (selected, _) => selected.to_string(),
+
+    // In a class's menu, a second press of its key picks a fault type.
+    let class_key = key(Action::Class(digit));
+    let keys =
+        if opens_menu(digit, session) { format!("{class_key} {class_key}") } else { class_key };
+    Next::new(keys, prompt.replace('#', &target_name(target, summary)))
+}
+
+/// Returns whether the user has tried the class that a digit injects, in this run or an earlier one.
+fn has_tried(digit: char, summary: &RunSummary<'_>) -> bool {
+    // A digit's menu may have a second class, which the prompt is not about.
+    let Some(class) = action::classes(digit).next() else { return false };
+    let mut injected = summary.view().faults.iter();
+    injected.any(|(fault, _)| faults::class(&fault.spec).name == class.name)
+        || summary.tried_classes.contains(&class.name)
+}
+
+/// Returns whether the lab would accept the default fault of the class that a digit injects.
+fn can_inject(digit: char, target: &Target, session: &Session) -> bool {
+    let scenario = session.scenario();
+    let Some((_, variant)) = action::menu_variants(digit, Some(scenario)).next() else {
+        return false;
     };
-    let pressed = key(Action::Class(digit));
-    // If the failure class has several fault types, its key opens a menu and a second press picks
-    // one. The hint then shows the key twice.
-    let twice =
-        action::menu_variants(digit, Some(summary.moment.session.scenario())).nth(1).is_some();
-    Next {
-        key: if twice { format!("{pressed} {pressed}") } else { pressed },
-        asks: asks.replace('#', &target),
-        hint: String::new(),
+    session.refusal(&(variant.make)(target, scenario.nodes)).is_none()
+}
+
+/// Returns a replacement for a prompt that asks about clients, roles or a quorum, if the protocol
+/// has none.
+fn special_prompt(digit: char, summary: &RunSummary<'_>) -> Option<&'static str> {
+    let cluster = &summary.assessment.cluster;
+    let has_roles = cluster.has_stable_leader(summary.session());
+    // The digits are those of crash-stop (1), crash-recovery (2) and correlated failure (7).
+    match digit {
+        '1' if cluster.is_failure_detector => Some("Crash #. Who notices?"),
+        '2' if !has_roles && !is_service_graph(summary.view()) => {
+            Some("Crash and restart #. What does it still know?")
+        }
+        '7' if cluster.voting.is_none() => Some(ZONE_PROMPT_WITHOUT_QUORUM),
+        _ => None,
+    }
+}
+
+/// Names a target for a prompt. A node that leads is named by its role, such as "the primary".
+fn target_name(target: &Target, summary: &RunSummary<'_>) -> String {
+    let leaders = summary.leaders();
+    if let Some(leader) = leaders.iter().find(|leader| *target == Target::Node(leader.address)) {
+        format!("the {}", summary.view().words().role(leader.glance.role))
+    } else if *target == Target::Leader && leaders.is_empty() {
+        "a node".to_owned()
+    } else {
+        target.to_string()
     }
 }
 

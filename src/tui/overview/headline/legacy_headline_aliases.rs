@@ -9,6 +9,7 @@ const FAILING: &[&str] = &["DEGRADED", "UNAVAILABLE", "RECOVERING", "RECOVERED",
 /// Returns whether the headline on screen is the one that a talk expects, under its current or its
 /// former name.
 pub(crate) fn satisfies(shown: &str, expected: &str) -> bool {
+    // The current headlines that the former one may stand for, as lists to be searched together.
     let successors: &[&[&str]] = match expected {
         _ if shown == expected => return true,
         // Release 0.1 showed these "healthy" headlines even in the pause between two slow requests.

@@ -1,4 +1,9 @@
 //! The headline's sentences about the fault and about requests.
+//!
+//! While the run plays, they leave out times and counts that would keep changing.
+//!
+//! The *assessed fault* is the one that was last injected or repaired. The *SLO* is the latency
+//! within which a request should be answered.
 
 use super::service_graph;
 use crate::english;
@@ -9,57 +14,72 @@ use crate::lab::assessment::{Assessment, FailureKind, Symptom};
 use crate::lab::text::fault_descriptions;
 use crate::sim::{Instant, Span};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::widgets::assessment_text as text;
+use crate::tui::widgets::assessment_text;
 use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
 
-/// Describes what the assessed fault did, and in a still picture how long ago.
+/// Describes what the assessed fault did and, if the run is paused, how long ago.
 pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {
-    let run = &summary.assessment;
-    let fault = run.fault()?;
-    let (spec, class) = (&fault.fault.spec, faults::class(&fault.fault.spec).title());
-    let did = fault_descriptions::describe_with_status(run.session, &fault.fault, fault.stage);
-    let is_restarted = matches!(spec, FaultSpec::CrashRecovery { .. })
-        && fault.activated.is_some()
-        && fault.targets.iter().all(|node| !run.cluster.crashed.contains(node));
-    Some(english::sentence(&match (fault.stage, fault.healed) {
-        (_, Some(_)) if is_restarted => format!("{did}, then restarted"),
-        (_, Some(_)) if summary.is_playing => format!("the {class} fault has ended"),
-        (_, Some(at)) => format!("the {class} fault ended {}", ago(run, at)),
-        // The description of a kill is in the present tense: "… refuses connections".
-        (FaultStatus::Active, _) if matches!(spec, FaultSpec::Kill { .. }) => did,
-        (FaultStatus::Active, _) if fault_descriptions::is_sudden(spec) && !summary.is_playing => {
-            format!("{did} {}", ago(run, fault.onset))
+    let assessment = &summary.assessment;
+    let assessed = assessment.fault()?;
+    let spec = &assessed.fault.spec;
+    let class = faults::class(spec).title();
+    let description = fault_descriptions::describe_with_status(
+        assessment.session,
+        &assessed.fault,
+        assessed.status,
+    );
+
+    let has_restarted = matches!(spec, FaultSpec::CrashRecovery { .. })
+        && assessed.activated.is_some()
+        && assessed.targets.iter().all(|node| !assessment.cluster.crashed.contains(node));
+    // Only a one-time event can be dated with "ago". A kill is one, but its description is in the
+    // present tense: "… refuses connections".
+    let is_past_event = assessed.status == FaultStatus::Active
+        && fault_descriptions::is_sudden(spec)
+        && !matches!(spec, FaultSpec::Kill { .. });
+
+    let clause = match assessed.healed {
+        Some(_) if has_restarted => format!("{description}, then restarted"),
+        Some(_) if summary.is_playing => format!("the {class} fault has ended"),
+        Some(at) => format!("the {class} fault ended {}", ago(assessment, at)),
+        None if is_past_event && !summary.is_playing => {
+            format!("{description} {}", ago(assessment, assessed.onset))
         }
-        _ => did,
-    }))
+        None => description,
+    };
+    Some(english::sentence(&clause))
 }
 
-fn ago(run: &Assessment<'_>, at: Instant) -> String {
-    match run.ago(at) {
+fn ago(assessment: &Assessment<'_>, at: Instant) -> String {
+    match assessment.ago(at) {
         elapsed if elapsed < Span::millis(1) => "just now".to_owned(),
         elapsed => format!("{} ago", span(elapsed)),
     }
 }
 
-/// Says who noticed the assessed fault, if a node or a monitor has.
-pub(super) fn noticed(run: &Assessment<'_>) -> Option<String> {
-    let fault = run.fault()?;
+/// Says which node or monitor noticed the assessed fault, and how soon, if any has.
+pub(super) fn detection(assessment: &Assessment<'_>) -> Option<String> {
+    let fault = assessment.fault()?;
     let noticed = fault.noticed_by_node().or(fault.noticed_by_monitor())?;
-    let who = if noticed.by.is_node() { noticed.by.to_string() } else { "the monitor".to_owned() };
-    Some(format!("After {}, {who} {}.", text::delay(fault, noticed), text::observation(noticed)))
+    let observer =
+        if noticed.by.is_node() { noticed.by.to_string() } else { "the monitor".to_owned() };
+    let delay = assessment_text::delay(fault, noticed);
+    Some(format!("After {delay}, {observer} {}.", assessment_text::observation(noticed)))
 }
 
-pub(super) fn overload(run: &Assessment<'_>) -> String {
-    match run.cluster.backlogs[..] {
+pub(super) fn overload(assessment: &Assessment<'_>) -> String {
+    match assessment.cluster.backlogs[..] {
         [(node, _)] => format!("{node} cannot keep up."),
         ref several => format!("{} cannot keep up.", english::count(several.len(), "node")),
     }
 }
 
+/// Describes the sign by which clients can tell that the service is degraded or recovering.
 pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
-    let run = &summary.assessment;
-    let requests = &run.current.requests;
-    let (counts, slo) = (requests.counts, requests.slo.unwrap_or(Span::LONGEST));
+    let assessment = &summary.assessment;
+    let requests = &assessment.current.requests;
+    let counts = requests.counts;
+    let slo = requests.slo.unwrap_or(Span::LONGEST);
 
     match symptom {
         Symptom::NothingServed(_) if summary.is_playing => {
@@ -69,7 +89,7 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
         Symptom::Backlog if summary.is_playing => {
             "Messages are waiting in a long queue.".to_owned()
         }
-        // The request may end while the sentence is being read.
+        // Avoid "has been waiting", because the request may end while the sentence is being read.
         Symptom::Overdue if summary.is_playing => {
             format!("A client has had to wait for over {}.", format_exact(slo))
         }
@@ -84,38 +104,46 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
         Symptom::Slow if counts.slow == 1 => format!("A request took over {}.", format_exact(slo)),
         Symptom::Slow => format!("Requests took over {}.", format_exact(slo)),
         Symptom::Overdue => format!("A client has been waiting for over {}.", format_exact(slo)),
-        Symptom::Backlog => {
-            let longest = run.cluster.backlogs.first();
-            let text = |(node, queued): &(_, _)| format!("{queued} messages are queued at {node}.");
-            longest.map(text).unwrap_or_default()
-        }
+        Symptom::Backlog => match assessment.cluster.backlogs.first() {
+            Some((node, queued)) => format!("{queued} messages are queued at {node}."),
+            None => String::new(),
+        },
         Symptom::ServiceLevels => {
-            run.levels.as_ref().map(service_graph::worst_impact).unwrap_or_default()
+            assessment.levels.as_ref().map(service_graph::worst_impact).unwrap_or_default()
         }
         Symptom::ServedAgain => {
-            let mut sources = run.flow.iter().flat_map(|flow| flow.visits.values());
-            let which = if sources.any(|it| it.lost > 0.0) { "Most requests" } else { "Requests" };
-            format!("{which} succeed again.")
+            let mut client_groups = assessment.flow.iter().flat_map(|flow| flow.visits.values());
+            let do_some_fail = client_groups.any(|group| group.lost > 0.0);
+            let subject = if do_some_fail { "Most requests" } else { "Requests" };
+            format!("{subject} succeed again.")
         }
     }
 }
 
 /// Describes what clients see, for a run in which no failure is going on.
-pub(super) fn client_impact(run: &Assessment<'_>) -> String {
-    let requests = &run.current.requests;
+pub(super) fn client_impact(assessment: &Assessment<'_>) -> String {
+    if !assessment.cluster.has_clients {
+        return "This run has no clients.".to_owned();
+    }
+    if let Some(past_failure) = assessment.failure() {
+        return match past_failure.kind {
+            FailureKind::Violation(_) if assessment.flow.is_none() => {
+                "A violation occurred earlier.".to_owned()
+            }
+            _ => "Service is back to normal.".to_owned(),
+        };
+    }
 
-    match (run.failure().map(|failure| &failure.kind), requests.slo) {
-        _ if !run.cluster.has_clients => "This run has no clients.".to_owned(),
-        (Some(FailureKind::Violation(_)), _) if run.flow.is_none() => {
-            "A violation occurred earlier.".to_owned()
+    let requests = &assessment.current.requests;
+    if requests.counts.total() == 0 {
+        // The counts begin anew with each fault, so requests may have finished before it.
+        if assessment.counts_since(Instant::ZERO).total() > 0 {
+            return String::new();
         }
-        (Some(_), _) => "Service is back to normal.".to_owned(),
-        // The counts begin anew with each fault.
-        _ if requests.counts.total() == 0 && run.counts_since(Instant::ZERO).total() > 0 => {
-            String::new()
-        }
-        _ if requests.counts.total() == 0 => "No request has finished yet.".to_owned(),
-        (None, Some(slo)) => format!("Responses arrive within {}.", format_exact(slo)),
-        (None, None) => "No request has failed.".to_owned(),
+        return "No request has finished yet.".to_owned();
+    }
+    match requests.slo {
+        Some(slo) => format!("Responses arrive within {}.", format_exact(slo)),
+        None => "No request has failed.".to_owned(),
     }
 }

@@ -1,4 +1,7 @@
 //! The headline shown for each violated property, in tables ordered by priority.
+//!
+//! The tables are built at compile time from the catalogue of properties. A `const fn` can use
+//! neither iterators nor `==` on enums, hence the `while` loops and casts.
 
 use crate::oracles::CATALOGUE;
 use crate::oracles::display_names::HeadlineGroup::{self, Detector, Ongoing, Safety};
@@ -35,32 +38,42 @@ pub static TOLD_OTHERWISE: &[&str] = &[
     "repeated work",
 ];
 
+/// Counts the properties whose headline is in `group`.
 const fn count(group: HeadlineGroup) -> usize {
-    let (mut index, mut count) = (0, 0);
+    let mut count = 0;
+    let mut index = 0;
     while index < CATALOGUE.len() {
-        count +=
-            matches!(CATALOGUE[index].headline, Some(it) if it.group as u8 == group as u8) as usize;
+        if let Some(headline) = CATALOGUE[index].headline
+            && headline.group as u8 == group as u8
+        {
+            count += 1;
+        }
         index += 1;
     }
     count
 }
 
-/// Returns the headlines in `group`, most serious first. This is a `const fn` so that it can
-/// initialise public statics such as `BROKEN`.
+/// Returns the `N` headlines in `group`, most serious first. It scans the catalogue once for each
+/// rank, until it has found them all.
 const fn ranked<const N: usize>(group: HeadlineGroup) -> [Kind; N] {
     let mut kinds = [const { Kind { property: "", word: "", means: "" } }; N];
-    let (mut step, mut filled) = (0, 0);
+    let mut filled = 0;
+    let mut rank = 0;
     while filled < N {
-        let (rank, property) = (step / CATALOGUE.len(), CATALOGUE[step % CATALOGUE.len()]);
-        if let Some(it) = property.headline
-            && it.group as u8 == group as u8
-            && it.rank as usize == rank
-        {
-            kinds[filled] =
-                Kind { property: property.kind.property, word: it.text, means: it.explanation };
-            filled += 1;
+        let mut index = 0;
+        while index < CATALOGUE.len() {
+            let entry = CATALOGUE[index];
+            if let Some(headline) = entry.headline
+                && headline.group as u8 == group as u8
+                && headline.rank as usize == rank
+            {
+                let property = entry.kind.property;
+                kinds[filled] = Kind { property, word: headline.text, means: headline.explanation };
+                filled += 1;
+            }
+            index += 1;
         }
-        step += 1;
+        rank += 1;
     }
     kinds
 }

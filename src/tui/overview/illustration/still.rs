@@ -1,13 +1,18 @@
-//! The stage as it was at an earlier moment.
+//! A still picture of the cluster as it was at an earlier moment of the run.
+//!
+//! The picture is limited to one *topic*, such as a request or an election. It includes the
+//! protocol's `Diagram` of that topic, such as a table of votes. The caller draws a caption that
+//! describes the moment.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::lab::session::diagram::Diagram;
 use crate::lab::trace_queries::topics;
 use crate::lab::{Seek, Session};
 use crate::narration::shots::Topic;
 use crate::narration::walkthrough::{KeyEvent, Moment};
-use crate::sim::EventId;
+use crate::sim::{Address, EventId};
 use crate::tui::overview::draw_topology;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{RunView, Selection, ViewOptions};
@@ -17,50 +22,63 @@ pub(crate) struct Still {
     /// A copy of the run, rewound to the moment.
     session: Box<Session>,
     topic: Topic,
-    /// The record that a sentence is about.
-    told: Option<EventId>,
+    /// The event that the picture's caption describes, if any.
+    event: Option<EventId>,
 }
 
 impl Still {
     pub fn of(session: &Session, moment: &Moment) -> Still {
-        let mut then = Box::new(session.clone());
+        let mut rewound = Box::new(session.clone());
         if moment.at < session.clock() {
-            then.seek(Seek::Time(moment.at));
+            rewound.seek(Seek::Time(moment.at));
         }
-        Still {
-            session: then,
-            topic: moment.topic,
-            told: moment.event.as_ref().map(KeyEvent::record),
-        }
+        let event = moment.event.as_ref().map(KeyEvent::record);
+        Still { session: rewound, topic: moment.topic, event }
     }
 
-    fn with_summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
-        let session = &*self.session;
-        let scene = &session.scene();
-        let standing = &session.active_findings();
-        let run = RunView { session, scene, standing, faults: &session.faults(), chains: &[] };
-        let mut summary = RunSummary::without_diagram(&run);
-        summary.diagram = session.diagram_of(scene, summary.hit_node(), &self.topic.into());
-        // The nodes may have gone on to another instance, whose table would belie the sentence.
-        if self.told.is_some() && matches!(self.topic, Topic::Instance(..)) {
-            summary.diagram.take_if(|diagram| diagram.topic.is_some_and(|own| own != self.topic));
-        }
-        summary.request = match (self.topic, self.told.map(|record| topics::of(session, record))) {
-            (Topic::Request(client, serial), _) | (_, Some(Topic::Request(client, serial))) => {
-                Some((client, serial))
-            }
-            _ => None,
-        };
-        summary.topic = Some(self.topic);
-        read(&summary)
-    }
-
+    /// Draws the cluster, and highlights what triggered the event.
     pub fn draw(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
-        let prompt = self.told.and_then(|record| topics::trigger(&self.session, record));
-        let event = prompt.map(|record| record.id);
-        let options = ViewOptions { target: Selection::Nothing, event, ..options.clone() };
-        self.with_summary(|summary| {
-            draw_topology(summary, &options, None, area, buf, &mut Vec::new());
-        });
+        let session = &*self.session;
+        let run = RunView {
+            session,
+            scene: &session.scene(),
+            standing: &session.active_findings(),
+            faults: &session.faults(),
+            chains: &[],
+        };
+        let trigger = self.event.and_then(|event| topics::trigger(session, event));
+        let highlighted = trigger.map(|record| record.id);
+        let options =
+            ViewOptions { target: Selection::Nothing, event: highlighted, ..options.clone() };
+        draw_topology(&self.summarise(&run), &options, None, area, buf, &mut Vec::new());
+    }
+
+    /// Summarises the rewound run, limited to the picture's topic.
+    fn summarise<'a>(&self, run: &'a RunView<'a>) -> RunSummary<'a> {
+        let mut summary = RunSummary::without_diagram(run);
+        summary.diagram =
+            summary.diagram_for(self.topic).filter(|diagram| !self.contradicts_caption(diagram));
+        summary.request = self.request();
+        summary.topic = Some(self.topic);
+        summary
+    }
+
+    /// Returns whether the nodes have moved on to another consensus instance, so that their diagram
+    /// would not match the caption.
+    fn contradicts_caption(&self, diagram: &Diagram) -> bool {
+        self.event.is_some()
+            && matches!(self.topic, Topic::Instance(..))
+            && diagram.topic.is_some_and(|topic| topic != self.topic)
+    }
+
+    /// Returns the client and serial number of the request that the topic or the event is about.
+    fn request(&self) -> Option<(Address, u32)> {
+        if let Topic::Request(client, serial) = self.topic {
+            return Some((client, serial));
+        }
+        match topics::of(&self.session, self.event?) {
+            Topic::Request(client, serial) => Some((client, serial)),
+            _ => None,
+        }
     }
 }

@@ -1,6 +1,14 @@
-//! Words what reruns have shown about a fault.
+//! The note at the end of a fault's row, such as "caused 3 timeouts" or "not a cause".
+//!
+//! It puts a `Blame` into words, which is what reruns without the fault have shown. Each function
+//! returns alternative wordings, longest first, and the chart draws the first that fits.
+//!
+//! A `Share` is one effect of a fault, such as failed requests, with the amount by which it shrinks
+//! in the rerun without that fault.
 
-use crate::causes::attribution::{Blame, Effect, Fate, Share};
+use itertools::Itertools;
+
+use crate::causes::attribution::{Blame, Blames, Effect, RequestHarm, Share};
 use crate::english;
 use crate::lab::assessment::properties;
 use crate::lab::session::request_log::Counts;
@@ -8,119 +16,167 @@ use crate::oracles::display_names;
 use crate::sim::FaultId;
 use crate::tui::widgets::assessment_text::class_title;
 
-/// Returns a long and a short form. `counts` are those of the whole run.
-fn amount(Share { effect, drop, sure }: Share, counts: Counts) -> [String; 2] {
-    // A step through the events of one instant can leave a request for the next step.
-    let at_most = |all: u32| sure.min(all.into());
-    let forms = match effect {
-        Effect::Unsafe(property) => {
-            let headline = properties::headline_of(property).map_or("a violation", |it| it.text);
-            [display_names::error_name(property), headline].map(str::to_owned)
-        }
-        Effect::Violation(property) => {
-            let class = class_title(display_names::for_property(property).class);
-            [display_names::error_name(property), class].map(str::to_owned)
-        }
-        Effect::Requests(Fate::Corrupt) => {
-            let count = at_most(counts.wrong_reads);
-            [english::count(count, "corrupt read"), format!("{count} corrupt")]
-        }
-        Effect::Requests(Fate::Stale) => {
-            let count = at_most(counts.stale_reads);
-            [english::count(count, "stale read"), format!("{count} stale")]
-        }
-        Effect::Requests(Fate::Failed) => {
-            let (count, all) = (at_most(counts.failed()), counts.failed());
-            let long = match () {
-                () if counts.timed_out == all => english::count(count, "timeout"),
-                () if counts.rejected == all => english::count(count, "rejection"),
-                () => format!("{count} failed"),
-            };
-            [long, format!("{count} failed")]
-        }
-        Effect::Requests(Fate::Partial) => [(); 2].map(|()| format!("{sure} partial")),
-        Effect::Requests(Fate::Slow | Fate::Waiting) => [(); 2].map(|()| format!("{sure} slow")),
-    };
-    forms.map(|it| if sure < drop { format!("at least {it}") } else { it })
-}
-
-/// Returns the forms of a fault's mark, longest first. `counts.slow` is that of the lanes.
+/// Returns the wordings for one fault. `counts` are the request counts that the chart shows.
 pub(super) fn of_one(blame: &Blame, counts: Counts) -> Vec<String> {
-    let effects = match blame {
-        Blame::Caused(effects) => effects,
+    match blame {
+        Blame::Caused(shares) => of_cause(shares, counts),
         Blame::Worsened(share) => {
-            let [long, short] = amount(*share, counts);
-            return vec![
-                format!("added {long}"),
-                format!("added {short}"),
-                "made it worse".to_owned(),
-            ];
+            let Harm { long, short } = Harm::of(*share, counts);
+            vec![format!("added {long}"), format!("added {short}"), "made it worse".to_owned()]
         }
         Blame::ChangedLeader => {
-            return ["only changed the leader", "changed leader"].map(String::from).into();
+            vec!["only changed the leader".to_owned(), "changed leader".to_owned()]
         }
-        Blame::Mixed => {
-            return ["caused some, prevented some", "mixed effect"].map(String::from).into();
-        }
-        Blame::Unclear => return vec!["effect unclear".to_owned()],
+        Blame::Mixed => vec!["caused some, prevented some".to_owned(), "mixed effect".to_owned()],
+        Blame::Unclear => vec!["effect unclear".to_owned()],
         Blame::CausedError(property) => {
             let error = display_names::error_name(property);
-            return vec![format!("caused {error}"), "caused an error".to_owned()];
+            vec![format!("caused {error}"), "caused an error".to_owned()]
         }
-        Blame::NotNeeded => {
-            return ["fails without it too", "fails anyway"].map(String::from).into();
-        }
-        Blame::Pending => return vec!["rerunning".to_owned()],
-        Blame::NotACause => return vec!["not a cause".to_owned()],
-    };
-    let forms: Vec<_> = effects.iter().map(|it| amount(*it, counts)).collect();
-    let list = |kept: usize, form: usize| {
-        let parts = forms[..kept].iter().map(|part| part[form].as_str());
-        format!("caused {}", parts.collect::<Vec<_>>().join(", "))
-    };
-    let mut marks = vec![list(forms.len(), 0)];
-    marks.extend((1..forms.len()).rev().map(|kept| list(kept, 0) + " etc."));
-    marks.extend([0, 1].map(|form| list(1, form)));
-    // A narrow screen has no room for both the verb and "at least".
-    marks.extend((effects[0].sure < effects[0].drop).then(|| forms[0][1].clone()));
-    marks.push("caused a failure".to_owned());
-    marks
+        Blame::NotNeeded => vec!["fails without it too".to_owned(), "fails anyway".to_owned()],
+        Blame::Pending => vec!["rerunning".to_owned()],
+        Blame::NotACause => vec!["not a cause".to_owned()],
+    }
 }
 
-/// Returns the forms of the mark of a row that several faults share.
-pub(super) fn of_several(blames: &[(FaultId, Option<&Blame>)], counts: Counts) -> Vec<String> {
-    let worst = |(id, blame): &(FaultId, Option<&Blame>)| match blame {
-        Some(Blame::Caused(effects)) => Some((*id, amount(effects[0], counts))),
-        _ => None,
-    };
-    let causes: Vec<_> = blames.iter().filter_map(worst).collect();
-    let ids = causes.iter().map(|it| it.0.to_string()).collect::<Vec<_>>().join(", ");
-    let each = |form: usize| {
-        causes.iter().map(|(id, it)| format!("{id}: {}", it[form])).collect::<Vec<_>>().join(", ")
-    };
-    match &causes[..] {
-        [] if blames.iter().all(|it| it.1 == Some(&Blame::NotACause)) => {
-            vec!["not causes".to_owned()]
-        }
-        [] => Vec::new(),
-        [(id, [long, short])] => vec![
-            format!("{id} caused {long}"),
-            format!("{id} caused {short}"),
-            each(0),
-            each(1),
-            format!("{id} is a cause"),
-        ],
-        many => {
-            let shared =
-                Some(&many[0].1[1]).filter(|it| many.iter().all(|other| other.1[1] == **it));
-            let mut marks = Vec::from_iter(shared.map(|it| format!("{ids}: {it}")));
-            marks.extend([
-                each(0),
-                each(1),
-                format!("{ids} are causes"),
-                format!("{} causes", many.len()),
-            ]);
-            marks
+/// Returns the wordings for a fault that has caused harm. They list fewer and fewer of its effects:
+/// "caused A, B", "caused A etc.", "caused A". The most serious is first in `shares`.
+fn of_cause(shares: &[Share], counts: Counts) -> Vec<String> {
+    let harms: Vec<Harm> = shares.iter().map(|share| Harm::of(*share, counts)).collect();
+    let mut wordings = Vec::new();
+    for listed_count in (1..=harms.len()).rev() {
+        let listed = harms[..listed_count].iter().map(|harm| &harm.long).join(", ");
+        let suffix = if listed_count < harms.len() { " etc." } else { "" };
+        wordings.push(format!("caused {listed}{suffix}"));
+    }
+
+    let worst = &harms[0];
+    wordings.push(format!("caused {}", worst.long));
+    wordings.push(format!("caused {}", worst.short));
+    // "caused at least 3 failed" is too long for a narrow screen, so offer it without the verb.
+    if is_lower_bound(shares[0]) {
+        wordings.push(worst.short.clone());
+    }
+    wordings.push("caused a failure".to_owned());
+    wordings
+}
+
+/// A fault that has caused harm, and the worst of that harm.
+struct Cause {
+    fault: FaultId,
+    harm: Harm,
+}
+
+/// Returns the wordings for a row that several faults share.
+pub(super) fn of_several(faults: &[FaultId], blames: &Blames, counts: Counts) -> Vec<String> {
+    if faults.iter().all(|fault| blames.get(fault) == Some(&Blame::NotACause)) {
+        return vec!["not causes".to_owned()];
+    }
+    let mut causes = Vec::new();
+    for &fault in faults {
+        if let Some(Blame::Caused(shares)) = blames.get(&fault) {
+            causes.push(Cause { fault, harm: Harm::of(shares[0], counts) });
         }
     }
+
+    let long_list =
+        causes.iter().map(|cause| format!("{}: {}", cause.fault, cause.harm.long)).join(", ");
+    let short_list =
+        causes.iter().map(|cause| format!("{}: {}", cause.fault, cause.harm.short)).join(", ");
+    match &causes[..] {
+        [] => Vec::new(),
+        [Cause { fault, harm }] => vec![
+            format!("{fault} caused {}", harm.long),
+            format!("{fault} caused {}", harm.short),
+            long_list,
+            short_list,
+            format!("{fault} is a cause"),
+        ],
+        [first, ..] => {
+            let ids = causes.iter().map(|cause| cause.fault).join(", ");
+            let mut wordings = Vec::new();
+            if causes.iter().all(|cause| cause.harm.short == first.harm.short) {
+                wordings.push(format!("{ids}: {}", first.harm.short));
+            }
+            wordings.extend([
+                long_list,
+                short_list,
+                format!("{ids} are causes"),
+                format!("{} causes", causes.len()),
+            ]);
+            wordings
+        }
+    }
+}
+
+/// Two wordings of the harm that is due to a fault, such as "3 timeouts" and "3 failed".
+struct Harm {
+    long: String,
+    short: String,
+}
+
+impl Harm {
+    fn of(share: Share, counts: Counts) -> Harm {
+        let harm = match share.effect {
+            Effect::Unsafe(property) => {
+                let headline = properties::headline_of(property);
+                let short = headline.map_or("a violation", |headline| headline.text);
+                Harm::of_property(property, short)
+            }
+            Effect::Violation(property) => {
+                let class = display_names::for_property(property).class;
+                Harm::of_property(property, class_title(class))
+            }
+            Effect::Requests(outcome) => {
+                Harm::of_requests(outcome, share.confirmed_reduction, counts)
+            }
+        };
+        if !is_lower_bound(share) {
+            return harm;
+        }
+        Harm { long: format!("at least {}", harm.long), short: format!("at least {}", harm.short) }
+    }
+
+    fn of_property(property: &'static str, short: &str) -> Harm {
+        Harm { long: display_names::error_name(property).to_owned(), short: short.to_owned() }
+    }
+
+    /// Describes `blamed` requests that had a bad outcome. `counts` are those that the chart shows.
+    fn of_requests(outcome: RequestHarm, blamed: u64, counts: Counts) -> Harm {
+        // Never blame more requests than the chart shows. If the user steps through the events of
+        // one instant, the reruns may have counted a request that ends only in the next step.
+        let capped_at = |shown: u32| blamed.min(shown.into());
+        let (long, short) = match outcome {
+            RequestHarm::Corrupt => {
+                let count = capped_at(counts.wrong_reads);
+                (english::count(count, "corrupt read"), format!("{count} corrupt"))
+            }
+            RequestHarm::Stale => {
+                let count = capped_at(counts.stale_reads);
+                (english::count(count, "stale read"), format!("{count} stale"))
+            }
+            RequestHarm::Failed => {
+                let count = capped_at(counts.failed());
+                let long = if counts.timed_out == counts.failed() {
+                    english::count(count, "timeout")
+                } else if counts.rejected == counts.failed() {
+                    english::count(count, "rejection")
+                } else {
+                    format!("{count} failed")
+                };
+                (long, format!("{count} failed"))
+            }
+            RequestHarm::Partial => (format!("{blamed} partial"), format!("{blamed} partial")),
+            RequestHarm::Slow | RequestHarm::Waiting => {
+                (format!("{blamed} slow"), format!("{blamed} slow"))
+            }
+        };
+        Harm { long, short }
+    }
+}
+
+/// Returns whether the count needs "at least": more harm disappears in the rerun without the fault,
+/// but the rest may depend on the seed or on which node leads.
+const fn is_lower_bound(share: Share) -> bool {
+    share.confirmed_reduction < share.reduction
 }

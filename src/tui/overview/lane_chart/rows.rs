@@ -1,4 +1,19 @@
-//! The rows of the lanes. A row's thick bars are only those of what its label names.
+//! Decides what each row of the lane chart shows.
+//!
+//! Each fault, and each kind of error or failure, has a *lane*: the periods, or *bars*, in which it
+//! occurred. If a group has more lanes than rows, some of them share a row. A row's thick bars are
+//! only those of what its label names.
+//!
+//! There are three groups: faults, errors and failures. A row has a label, bars and a note:
+//!
+//! ```text
+//! F1 crash-stop, n1    ········━━━━━━━━     caused 2 timeouts
+//! ```
+//!
+//! `summary.since` is zero except when two runs are compared. The chart then leaves out what
+//! happened before that time.
+
+use itertools::Itertools;
 
 use super::marks;
 use crate::causes::attribution::Blame;
@@ -12,10 +27,9 @@ use crate::lab::session::request_log::Counts;
 use crate::lab::text::fault_descriptions::{fault_name, names};
 use crate::oracles::Finding;
 use crate::oracles::display_names::{self, FailureClass};
-use crate::sim::collections::Sort;
-use crate::sim::{EventId, Instant};
+use crate::sim::{EventId, FaultId, Instant};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::widgets::assessment_text as text;
+use crate::tui::widgets::assessment_text;
 use crate::tui::widgets::event_glyphs::planned;
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -23,20 +37,22 @@ pub(crate) struct Row {
     /// Alternative labels, longest first.
     pub labels: Vec<String>,
     pub bars: Vec<Bar>,
-    /// The periods in which a fault is latent.
-    pub latent: Vec<Bar>,
-    /// The periods of the lanes that share the row with the one that it names.
-    pub others: Vec<Bar>,
+    /// The periods from a fault's injection to its repair. It is latent wherever `bars` has a gap.
+    pub latent_bars: Vec<Bar>,
+    /// The periods of the other lanes that share this row.
+    pub other_bars: Vec<Bar>,
     /// Alternative texts for the end of the row, longest first.
     pub notes: Vec<String>,
+    /// Whether reruns have shown that the row's fault caused a failure.
     pub is_cause: bool,
-    /// Whether it only says that its group has no lane.
-    pub is_empty: bool,
-    /// The record at which it began, or an example.
+    /// Whether the row only says that its group has no lane.
+    pub is_placeholder: bool,
+    /// The event that a click selects: the lane's start, or an example.
     pub event: Option<EventId>,
-    /// How a row that it shares with others lists it, and with its count.
+    /// The name of the error or failure.
     name: String,
-    counted: String,
+    /// The lane's entry in the note of a shared row, such as "3 slow".
+    list_entry: String,
 }
 
 impl Row {
@@ -44,263 +60,348 @@ impl Row {
         self.bars.iter().map(|bar| bar.start).min()
     }
 
-    fn empty(label: &str) -> Row {
-        Row { labels: vec![label.to_owned()], is_empty: true, ..Row::default() }
+    fn placeholder(labels: &[&str]) -> Row {
+        let labels = labels.iter().copied().map(String::from).collect();
+        Row { labels, is_placeholder: true, ..Row::default() }
     }
 }
 
 /// Returns the rows of the faults, the errors and the failures. Each group has at least one, and
-/// together they have at most `room`.
-pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
-    let run = &summary.assessment;
-    let failures = counted(summary, run.failure_lanes(), Failure::finding);
-    let failures: Vec<Row> = failures.into_iter().map(|lane| failure(summary, lane)).collect();
-    let mut errors = errors(summary);
-    // A fault has many side effects, which would leave no height for the latency.
-    let wanted =
-        [counted_faults(summary).len(), errors.len().min(room.div_ceil(2)), failures.len()];
-    let mut shares = [1; 3];
-    // The faults get two turns, because each has a verdict of its own.
-    for group in [0, 0, 2, 1].into_iter().cycle().take(4 * room) {
-        shares[group] +=
-            usize::from(shares[group] < wanted[group] && shares.iter().sum::<usize>() < room);
+/// together they have at most `height`.
+pub(crate) fn read(summary: &RunSummary<'_>, height: usize) -> [Vec<Row>; 3] {
+    let faults = shown_faults(summary);
+    let mut errors = error_rows(summary);
+    let failures = failure_rows(summary);
+
+    // Errors may ask for at most half of the height. One fault can lead to many errors, which would
+    // otherwise leave no rows for the latency plot.
+    let errors_wanted = errors.len().min(height.div_ceil(2));
+    let [fault_height, error_height, failure_height] =
+        share_height([faults.len(), errors_wanted, failures.len()], height);
+    if let Some(period) = period_before_failure(summary, &failures) {
+        keep_an_earlier_error(&mut errors, error_height, period);
     }
-    let start = run.fault().map_or(Instant::ZERO, |fault| fault.fault.at);
-    let onsets = failures.iter().flat_map(|row| &row.bars).map(|bar| bar.start);
-    if let Some(end) = onsets.filter(|onset| *onset >= start).min() {
-        keep_an_earlier_error(&mut errors, shares[1], Bar { start, end });
-    }
-    [
-        faults(summary, shares[0]),
-        fitted(errors, shares[1]),
-        if failures.is_empty()
-            && !summary.moment.session.is_in_lesson()
-            && summary.assessment.violation().is_some()
-        {
-            vec![Row {
-                labels: ["None noticed by clients", "None"].map(String::from).into(),
-                ..Row::empty("")
-            }]
-        } else {
-            fitted(failures, shares[2])
-        },
-    ]
+
+    // A plain "None" would seem to deny a violation that the headline reports, so qualify it.
+    // Lessons keep the plain word.
+    let has_unnoticed_violation = failures.is_empty()
+        && !summary.session().is_in_lesson()
+        && summary.assessment.violation().is_some();
+    let failures = if has_unnoticed_violation {
+        vec![Row::placeholder(&["None noticed by clients", "None"])]
+    } else {
+        fit_into(failures, failure_height)
+    };
+    [fault_rows(summary, &faults, fault_height), fit_into(errors, error_height), failures]
 }
 
-/// Leaves out what was over, or was violated permanently, before the time from which the summary counts.
-fn counted<T>(
-    summary: &RunSummary<'_>,
+/// Gives each group one row, and deals out the rest in turns to the groups that want more.
+fn share_height(wanted: [usize; 3], height: usize) -> [usize; 3] {
+    const FAULTS: usize = 0;
+    const ERRORS: usize = 1;
+    const FAILURES: usize = 2;
+
+    let mut heights = [1; 3];
+    for _ in 0..height {
+        // The faults get two turns, because each needs a row for its own note on what it caused.
+        for group in [FAULTS, FAULTS, FAILURES, ERRORS] {
+            let has_spare_row = heights.iter().sum::<usize>() < height;
+            if has_spare_row && heights[group] < wanted[group] {
+                heights[group] += 1;
+            }
+        }
+    }
+    heights
+}
+
+/// Returns the period from the current fault to the first failure after it, if there is one.
+fn period_before_failure(summary: &RunSummary<'_>, failures: &[Row]) -> Option<Bar> {
+    let start = summary.assessment.fault().map_or(Instant::ZERO, |assessed| assessed.fault.at);
+    let onsets = failures.iter().flat_map(|row| &row.bars).map(|bar| bar.start);
+    let end = onsets.filter(|onset| *onset >= start).min()?;
+    Some(Bar { start, end })
+}
+
+/// Makes sure that one of the first `height` errors, which get a label, is in the `period` from the
+/// current fault to its first failure. Otherwise that failure would seem to have come first.
+fn keep_an_earlier_error(errors: &mut [Row], height: usize, period: Bar) {
+    let first_in_period =
+        errors.iter().position(|row| row.bars.iter().any(|bar| bar.overlaps(period)));
+    if let Some(index) = first_in_period
+        && index >= height
+    {
+        // Move it up to the last row that has a label.
+        errors[height - 1..=index].rotate_right(1);
+    }
+}
+
+/// Keeps the first `height` rows, and sorts them by when they began. `rows` is in order of
+/// importance, and the last row that is kept also shows those that are not.
+fn fit_into(mut rows: Vec<Row>, height: usize) -> Vec<Row> {
+    let overflow = rows.split_off(height.min(rows.len()));
+    let Some(last) = rows.last_mut() else { return vec![Row::placeholder(&["None"])] };
+    if !overflow.is_empty() {
+        for label in &mut last.labels {
+            *label = format!("{label} +{}", overflow.len());
+        }
+        last.other_bars = overflow.iter().flat_map(|row| row.bars.clone()).collect();
+        last.notes = shared_notes(last, &overflow);
+    }
+    rows.sort_by_key(Row::start);
+    rows
+}
+
+/// Returns the wordings of a shared row's note, longest first. They drop the `overflow` lanes one
+/// by one before they drop the row's own note.
+fn shared_notes(row: &Row, overflow: &[Row]) -> Vec<String> {
+    let prefix = row.notes.first().map(|note| format!("{note} ")).unwrap_or_default();
+    let mut notes = Vec::new();
+    for listed_count in (1..=overflow.len()).rev() {
+        let listed = overflow[..listed_count].iter().map(|other| &other.list_entry).join(", ");
+        let suffix = if listed_count < overflow.len() { " etc." } else { "" };
+        notes.push(format!("{prefix}+{listed}{suffix}"));
+    }
+    notes.extend(row.notes.iter().cloned());
+    notes.push(format!("and {}", english::count(overflow.len(), "other kind")));
+    notes
+}
+
+/// Trims lanes to the time from `since`. Leaves out what was over, or was violated permanently,
+/// before then. `finding` returns the oracle's finding that a lane is about, if any.
+fn trim_lanes<T>(
     mut lanes: Vec<Lane<T>>,
+    since: Instant,
     finding: impl Fn(&T) -> Option<&Finding>,
 ) -> Vec<Lane<T>> {
     for lane in &mut lanes {
-        // An earlier violation lasts by itself, whereas a bar of wrong reads has new ones.
-        let is_violation =
-            finding(&lane.what).is_some_and(|own| own.is_safety() && !properties::is_bad_read(own));
-        lane.bars
-            .retain(|bar| bar.start >= summary.since || bar.end > summary.since && !is_violation);
+        // A safety violation never ends, so an old one would always reach past `since`. Drop its
+        // bar anyway. Bad reads are the exception, because their bar lasts only if new ones occur.
+        let is_permanent = finding(&lane.subject)
+            .is_some_and(|finding| finding.is_safety() && !properties::is_bad_read(finding));
+        lane.bars.retain(|bar| bar.start >= since || (bar.end > since && !is_permanent));
         for bar in &mut lane.bars {
-            bar.start = bar.start.max(summary.since);
+            bar.start = bar.start.max(since);
         }
     }
     lanes.retain(|lane| !lane.bars.is_empty());
     lanes
 }
 
-fn counted_faults<'a>(summary: &'a RunSummary<'_>) -> Vec<&'a AssessedFault> {
-    let all = summary.assessment.faults.iter();
-    all.filter(|fault| {
-        fault.fault.at >= summary.since || fault.healed.is_none_or(|at| at > summary.since)
-    })
-    .collect()
-}
-
-/// Makes sure that one of the first `count` errors, which get a label, is in the `period` from the
-/// current fault to its first failure. Otherwise that failure would seem to have come first.
-fn keep_an_earlier_error(errors: &mut [Row], count: usize, period: Bar) {
-    let earlier = errors.iter().position(|row| row.bars.iter().any(|bar| bar.overlaps(period)));
-    if let Some(place) = earlier.filter(|place| *place >= count) {
-        errors[count - 1..=place].rotate_right(1);
-    }
-}
-
-/// Keeps the first `count` rows, in the order in which they began. The least important of them also
-/// counts and lists those that are left.
-fn fitted(mut rows: Vec<Row>, count: usize) -> Vec<Row> {
-    let others = rows.split_off(count.min(rows.len()));
-    let Some(last) = rows.last_mut() else { return vec![Row::empty("None")] };
-    if !others.is_empty() {
-        for label in &mut last.labels {
-            *label = format!("{label} +{}", others.len());
-        }
-        last.others = others.iter().flat_map(|row| row.bars.clone()).collect();
-        last.notes = shared_notes(last, &others);
-    }
-    rows.order_by_key(Row::start);
-    rows
-}
-
-/// Lists the forms of a shared row's note, longest first. Its own count outlasts the list.
-fn shared_notes(own: &Row, others: &[Row]) -> Vec<String> {
-    let own_note = own.notes.first().map(|note| format!("{note} ")).unwrap_or_default();
-    let mut notes = Vec::new();
-    for kept in (1..=others.len()).rev() {
-        let listed: Vec<&str> = others[..kept].iter().map(|row| row.counted.as_str()).collect();
-        let rest = if kept < others.len() { " etc." } else { "" };
-        notes.push(format!("{own_note}+{}{rest}", listed.join(", ")));
-    }
-    notes.extend(own.notes.iter().cloned());
-    notes.push(format!("and {}", english::count(others.len(), "other kind")));
-    notes
-}
-
+/// Counts the requests since `summary.since`. Open requests that are overdue count as slow.
 fn request_counts(summary: &RunSummary<'_>) -> Counts {
-    let run = &summary.assessment;
-    let overdue = run.slow_requests() - run.counts_since(Instant::ZERO).slow;
-    let counts = run.counts_since(summary.since);
+    let assessment = &summary.assessment;
+    let overdue = assessment.slow_requests() - assessment.counts_since(Instant::ZERO).slow;
+    let counts = assessment.counts_since(summary.since);
     Counts { slow: counts.slow + overdue, ..counts }
 }
 
+/// Lists the faults, oldest first, except those that were over before `summary.since`.
+fn shown_faults<'a>(summary: &'a RunSummary<'_>) -> Vec<&'a AssessedFault> {
+    let since = summary.since;
+    let faults = summary.assessment.faults.iter();
+    faults
+        .filter(|assessed| {
+            assessed.fault.at >= since || assessed.healed.is_none_or(|at| at > since)
+        })
+        .collect()
+}
+
 /// Gives the newest faults a row each, and the older ones one row together.
-fn faults(summary: &RunSummary<'_>, count: usize) -> Vec<Row> {
-    let all = counted_faults(summary);
-    if all.is_empty() {
-        let first = planned(summary.moment.session).map(|at| summary.when(at));
-        let notes = Vec::from_iter(first.map(|at| format!("first at {at}")));
-        return vec![Row { notes, ..Row::empty("None injected") }];
+fn fault_rows(summary: &RunSummary<'_>, faults: &[&AssessedFault], height: usize) -> Vec<Row> {
+    if faults.is_empty() {
+        let mut row = Row::placeholder(&["None injected"]);
+        if let Some(at) = planned(summary.session()) {
+            row.notes.push(format!("first at {}", summary.when(at)));
+        }
+        return vec![row];
     }
-    let mut rows: Vec<Row> = all.iter().map(|it| fault(summary, it)).collect();
-    if rows.len() > count && summary.since > Instant::ZERO {
-        // A comparison is about the newest fault, and has no marks for the others.
+
+    let mut rows: Vec<Row> = faults.iter().map(|fault| fault_row(summary, fault)).collect();
+    if rows.len() <= height {
+        return rows;
+    }
+    let is_comparison = summary.since > Instant::ZERO;
+    if is_comparison {
+        // A comparison is about the newest fault, so put that first. It has no notes on what the
+        // older faults caused, so they need no merged row.
         rows.reverse();
-        return fitted(rows, count);
+        return fit_into(rows, height);
     }
-    if rows.len() > count {
-        let older: Vec<Row> = rows.drain(..=all.len() - count).collect();
-        let ids = all[..older.len()].iter().map(|it| it.fault.id);
-        let blames: Vec<_> = ids.map(|id| (id, summary.blames.get(&id))).collect();
-        let listed = blames.iter().map(|it| it.0.to_string()).collect::<Vec<_>>().join(", ");
-        let number = english::count(older.len(), "fault");
-        let together = Row {
-            labels: vec![format!("{number}: {listed}"), number],
-            notes: marks::of_several(&blames, request_counts(summary)),
-            is_cause: older.iter().any(|row| row.is_cause),
-            bars: older.iter().flat_map(|row| row.bars.clone()).collect(),
-            latent: older.into_iter().flat_map(|row| row.latent).collect(),
-            ..Row::default()
-        };
-        rows.insert(0, together);
-    }
+
+    // The merged row takes one of the `height` rows itself.
+    let merged_count = rows.len() - height + 1;
+    let older: Vec<Row> = rows.drain(..merged_count).collect();
+    let ids: Vec<FaultId> = faults[..merged_count].iter().map(|older| older.fault.id).collect();
+    rows.insert(0, merge_fault_rows(summary, &ids, &older));
     rows
 }
 
-fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
-    let (run, id, spec) = (&summary.assessment, fault.fault.id, &fault.fault.spec);
-    let who = match &fault.origins(run.session)[..] {
-        [] => String::new(),
-        nodes => format!(", {}", names(nodes, 1)),
-    };
-    let (class, blame) = (faults::class(spec).title(), summary.blames.get(&id));
-    let notes = match blame {
-        Some(blame) => marks::of_one(blame, request_counts(summary)),
-        None if fault.is_armed => vec!["armed".to_owned()],
-
-        None if fault.stage == FaultStatus::Dormant => vec!["latent".to_owned()],
-        None if fault.activated.is_none() => vec!["never acted".to_owned()],
-        None => Vec::new(),
-    };
+fn merge_fault_rows(summary: &RunSummary<'_>, ids: &[FaultId], rows: &[Row]) -> Row {
+    let count = english::count(rows.len(), "fault");
     Row {
-        labels: spec
-            .sentence()
-            .into_iter()
-            .flat_map(|it| [format!("{id} {it}"), format!("{id} {}", spec.title())])
-            .chain([
-                format!("{id} {}{who}", fault_name(spec)),
-                format!("{id} {class}{who}"),
-                format!("{id} {class}"),
-            ])
-            .collect(),
-        bars: Vec::from_iter(run.active_period(fault)),
-        latent: vec![Bar { start: fault.fault.at, end: fault.healed.unwrap_or(run.now) }],
-        notes,
-        is_cause: matches!(blame, Some(Blame::Caused(_))),
-        event: fault.activated.map(|(record, _)| record),
-        counted: id.to_string(),
+        labels: vec![format!("{count}: {}", ids.iter().join(", ")), count],
+        notes: marks::of_several(ids, &summary.blames, request_counts(summary)),
+        is_cause: rows.iter().any(|row| row.is_cause),
+        bars: rows.iter().flat_map(|row| &row.bars).copied().collect(),
+        latent_bars: rows.iter().flat_map(|row| &row.latent_bars).copied().collect(),
         ..Row::default()
     }
 }
 
-/// Lists one row for each name: the current error, the fault's direct one, and then those that last.
-fn errors(summary: &RunSummary<'_>) -> Vec<Row> {
-    let run = &summary.assessment;
-    let mut rows: Vec<Row> = Vec::new();
-    let mut lanes = run.error_lanes();
+fn fault_row(summary: &RunSummary<'_>, assessed: &AssessedFault) -> Row {
+    let assessment = &summary.assessment;
+    let fault = &assessed.fault;
+    let blame = summary.blames.get(&fault.id);
+    let notes = match blame {
+        Some(blame) => marks::of_one(blame, request_counts(summary)),
+        None if assessed.is_armed => vec!["armed".to_owned()],
+        None if assessed.status == FaultStatus::Dormant => vec!["latent".to_owned()],
+        None if assessed.activated.is_none() => vec!["never acted".to_owned()],
+        None => Vec::new(),
+    };
+    Row {
+        labels: fault_labels(summary, assessed),
+        bars: Vec::from_iter(assessment.active_period(assessed)),
+        latent_bars: vec![Bar { start: fault.at, end: assessed.healed.unwrap_or(assessment.now) }],
+        notes,
+        is_cause: matches!(blame, Some(Blame::Caused(_))),
+        event: assessed.activated.map(|activation| activation.record),
+        list_entry: fault.id.to_string(),
+        ..Row::default()
+    }
+}
+
+fn fault_labels(summary: &RunSummary<'_>, assessed: &AssessedFault) -> Vec<String> {
+    let id = assessed.fault.id;
+    let spec = &assessed.fault.spec;
+    let class = faults::class(spec).title();
+    let location = match &assessed.origins(summary.session())[..] {
+        [] => String::new(),
+        nodes => format!(", {}", names(nodes, 1)),
+    };
+
+    let mut labels = Vec::new();
+    if let Some(script_line) = spec.script_step() {
+        labels.push(format!("{id} {script_line}"));
+        labels.push(format!("{id} {}", spec.title()));
+    }
+    labels.push(format!("{id} {}{location}", fault_name(spec)));
+    labels.push(format!("{id} {class}{location}"));
+    labels.push(format!("{id} {class}"));
+    labels
+}
+
+/// Returns one row for each name of an error. The current error comes first, then the one that the
+/// fault caused directly, then those that are still going on.
+fn error_rows(summary: &RunSummary<'_>) -> Vec<Row> {
+    let assessment = &summary.assessment;
+    let mut lanes = assessment.error_lanes();
     if summary.since > Instant::ZERO {
-        // These last until the first fault acts, which is a moment after its injection.
-        lanes.retain(|lane| !matches!(lane.what.kind, ErrorKind::Unidentified));
+        // An unidentified error from before the compared fault lasts until that fault acts, a
+        // moment after `since`. Drop such lanes, which trimming alone would keep.
+        lanes.retain(|lane| !matches!(lane.subject.kind, ErrorKind::Unidentified));
     }
-    for Lane { what, bars } in counted(summary, lanes, |error: &Error<'_>| error.finding()) {
-        let name = text::error(run, &what).name;
-        if let Some(row) = rows.iter_mut().find(|row| row.name == name) {
-            row.bars.extend(bars);
-            continue;
+    let lanes = trim_lanes(lanes, summary.since, |error: &Error<'_>| error.finding());
+
+    let mut rows: Vec<Row> = Vec::new();
+    for Lane { subject: error, bars } in lanes {
+        let name = assessment_text::error(assessment, &error).name;
+        match rows.iter_mut().find(|row| row.name == name) {
+            Some(row) => row.bars.extend(bars),
+            None => rows.push(error_row(&error, name, bars)),
         }
-        let notes = match what.kind {
-            ErrorKind::Backlog { node, queued } if !what.is_over => {
-                vec![format!("{queued} at {node}")]
-            }
-            _ => Vec::new(),
-        };
-        let (labels, counted) = (vec![english::capitalised(&name)], name.clone());
-        let event = what.finding().map(|it| it.event);
-        rows.push(Row { labels, bars, notes, event, name, counted, ..Row::default() });
     }
-    let current = run.error().map(|error| text::error(run, error).name);
-    let direct = run.direct_error().map(|error| text::error(run, &error).name);
-    rows.order_by_key(|row| {
-        let is_over = row.bars.iter().all(|bar| bar.end < run.now);
-        (Some(&row.name) != current.as_ref(), Some(&row.name) != direct.as_ref(), is_over)
+
+    let name_of = |error: &Error<'_>| assessment_text::error(assessment, error).name;
+    let current = assessment.error().map(name_of);
+    let direct = assessment.direct_error().as_ref().map(name_of);
+    rows.sort_by_key(|row| {
+        let is_current = current.as_ref() == Some(&row.name);
+        let is_direct = direct.as_ref() == Some(&row.name);
+        let is_over = row.bars.iter().all(|bar| bar.end < assessment.now);
+        // `false` sorts first.
+        (!is_current, !is_direct, is_over)
     });
     rows
 }
 
-fn failure(summary: &RunSummary<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> Row {
-    let counts = request_counts(summary);
-    let (name, count, noun) = match &what.kind {
-        FailureKind::Violation(it) if properties::is_bad_read(it) => (
-            if counts.wrong_reads > 0 { "wrong read" } else { "stale read" },
-            counts.wrong(),
-            "read",
-        ),
-        FailureKind::Violation(it) => (display_names::error_name(it.property), 0, ""),
-        FailureKind::ForgedReads => ("wrong read", counts.wrong_reads, "read"),
-        FailureKind::Stall(it) => (display_names::error_name(it.property), 0, ""),
-        FailureKind::Failed => (text::fate(counts), counts.failed(), "request"),
-        FailureKind::Slow => ("slow", counts.slow, "request"),
-        FailureKind::Degraded(FailureClass::Timing) => ("slow or stuck", 0, ""),
-        FailureKind::Degraded(_) => ("partial", 0, ""),
-        FailureKind::MissedSlo(_) => ("SLO missed", 0, ""),
-    };
-    let (notes, counted) = match count {
-        0 => (Vec::new(), name.to_owned()),
-        _ if matches!(what.kind, FailureKind::Violation(_) | FailureKind::ForgedReads) => {
-            (vec![english::count(count, noun), count.to_string()], english::count(count, name))
+fn error_row(error: &Error<'_>, name: String, bars: Vec<Bar>) -> Row {
+    let notes = match error.kind {
+        ErrorKind::Backlog { node, queued } if !error.is_over => {
+            vec![format!("{queued} at {node}")]
         }
-        _ => (vec![english::count(count, noun), count.to_string()], format!("{count} {name}")),
+        _ => Vec::new(),
     };
-    let class = match what.class() {
+    Row {
+        labels: vec![english::capitalised(&name)],
+        bars,
+        notes,
+        event: error.finding().map(|finding| finding.event),
+        list_entry: name.clone(),
+        name,
+        ..Row::default()
+    }
+}
+
+fn failure_rows(summary: &RunSummary<'_>) -> Vec<Row> {
+    let lanes = trim_lanes(summary.assessment.failure_lanes(), summary.since, Failure::finding);
+    lanes.into_iter().map(|lane| failure_row(summary, &lane.subject, lane.bars)).collect()
+}
+
+fn failure_row(summary: &RunSummary<'_>, failure: &Failure<'_>, bars: Vec<Bar>) -> Row {
+    let counts = request_counts(summary);
+    let name = failure_name(failure, counts);
+    let class = match failure.class() {
         Some(FailureClass::Value) => "Value",
         Some(FailureClass::Omission) => "Omission",
         Some(FailureClass::Timing) => "Timing",
         None => "Liveness",
+    };
+
+    let count = affected_requests(failure, counts);
+    let is_about_reads =
+        matches!(failure.kind, FailureKind::Violation(_) | FailureKind::ForgedReads);
+    let (notes, list_entry) = if count == 0 {
+        (Vec::new(), name.to_owned())
+    } else if is_about_reads {
+        (vec![english::count(count, "read"), count.to_string()], english::count(count, name))
+    } else {
+        (vec![english::count(count, "request"), count.to_string()], format!("{count} {name}"))
     };
     Row {
         labels: vec![format!("{class}: {name}"), english::capitalised(name), class.to_owned()],
         bars,
         notes,
         name: name.to_owned(),
-        counted,
-        event: what.finding().map(|it| it.event),
+        list_entry,
+        event: failure.finding().map(|finding| finding.event),
         ..Row::default()
+    }
+}
+
+fn failure_name(failure: &Failure<'_>, counts: Counts) -> &'static str {
+    match &failure.kind {
+        FailureKind::Violation(finding) if properties::is_bad_read(finding) => {
+            if counts.wrong_reads > 0 { "wrong read" } else { "stale read" }
+        }
+        FailureKind::Violation(finding) => display_names::error_name(finding.property),
+        FailureKind::Stall(finding) => display_names::error_name(finding.property),
+        FailureKind::ForgedReads => "wrong read",
+        FailureKind::Failed => assessment_text::failure_word(counts),
+        FailureKind::Slow => "slow",
+        FailureKind::Degraded(FailureClass::Timing) => "slow or stuck",
+        FailureKind::Degraded(_) => "partial",
+        FailureKind::MissedSlo(_) => "SLO missed",
+    }
+}
+
+/// Returns how many requests a failure has affected, or 0 if its kind is not counted in requests.
+fn affected_requests(failure: &Failure<'_>, counts: Counts) -> u32 {
+    match &failure.kind {
+        FailureKind::Violation(finding) if properties::is_bad_read(finding) => counts.wrong(),
+        FailureKind::ForgedReads => counts.wrong_reads,
+        FailureKind::Failed => counts.failed(),
+        FailureKind::Slow => counts.slow,
+        _ => 0,
     }
 }

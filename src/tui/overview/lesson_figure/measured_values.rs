@@ -12,81 +12,119 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Positioned text, as (column, row, style, text).
-type PositionedText = (u16, u16, StyleRole, String);
+/// Minimum width at which several measurements may share a row. In a narrower panel, each starts a
+/// new row, so that runs shown side by side have the same measurement in the same row.
+const SHARED_ROW_MIN_WIDTH: u16 = 60;
+/// The indent of a row that continues a label.
+const CONTINUATION_INDENT: u16 = 1;
+/// Number of additional blank columns between two measurements in a row.
+const GAP: u16 = 2;
 
-/// Splits a measurement into its number and the label shown beside it. Returns `None` if it has no
-/// value yet.
-fn number_and_label(reading: &MetricReading) -> Option<(String, String)> {
-    match reading.value {
-        MetricValue::Count(count) => Some((count.to_string(), reading.label.clone())),
-        MetricValue::Duration(span) => {
-            Some(((span.0 / 1_000).to_string(), format!("ms ({})", reading.label)))
-        }
-        MetricValue::Pending => None,
-    }
+/// How the first measurement's number is drawn.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Digits {
+    Plain,
+    /// In block digits, if it has a value and fits.
+    Block,
 }
 
-/// Lays out a measurement in large block digits, or returns `None` if it has no value or does not
-/// fit.
-fn block_digits(reading: &MetricReading, width: u16) -> Option<Vec<PositionedText>> {
-    let (digits, label) = number_and_label(reading)?;
-    let x = big_text::width(&digits, Size::Small) + 1;
-    let lines = wrapped(&label, width.checked_sub(x)?.into());
-    let first = Size::Small.rows().checked_sub(lines.len() as u16)?;
-    let fits = lines.join(" ") == label;
-    let label = (first..).zip(lines).map(|(y, line)| (x, y, StyleRole::Title, line));
-    let digits = (0..).zip(big_text::big(&digits, Size::Small));
-    fits.then(|| digits.map(|(y, row)| (0, y, StyleRole::Accent, row)).chain(label).collect())
-}
-
-pub(super) fn can_be_big(readings: &[MetricReading], width: u16, theme: &Theme) -> bool {
-    !theme.ascii && readings.first().is_some_and(|first| block_digits(first, width).is_some())
-}
-
-/// Lays out measurements from left to right, wrapping onto further rows.
-fn lay_out(readings: &[MetricReading], width: u16, is_big: bool) -> Vec<PositionedText> {
-    let first = readings.first().filter(|_| is_big).and_then(|first| block_digits(first, width));
-    let skipped = usize::from(first.is_some());
-    let (mut x, mut y) = (0, if first.is_some() { Size::Small.rows() } else { 0 });
-    let mut pieces = first.unwrap_or_default();
-    for reading in &readings[skipped..] {
-        let value = format!(" {} ", reading.value.text());
-        let pending = if reading.value == MetricValue::Pending { ": none yet" } else { "" };
-        let label = format!("{}{pending}", reading.label);
-        // Start a new row if this measurement does not fit. In a narrow panel, always start one, so
-        // that runs shown side by side have the same measurement in the same row.
-        if x > 0 && (width < 60 || x + (value.width() + 1 + label.width()) as u16 > width) {
-            (x, y) = (0, y + 1);
-        }
-        let after = x + value.width() as u16 + 1;
-        pieces.push((x, y, StyleRole::Selection, value));
-        x = after;
-        for word in label.split(' ') {
-            if x + word.width() as u16 > width {
-                (x, y) = (1, y + 1);
-            }
-            pieces.push((x, y, StyleRole::Title, word.to_owned()));
-            x += word.width() as u16 + 1;
-        }
-        x += 2;
-    }
-    pieces
-}
-
-pub(super) fn height(readings: &[MetricReading], width: u16, is_big: bool) -> u16 {
-    lay_out(readings, width, is_big).iter().map(|(_, y, ..)| y + 1).max().unwrap_or(0)
+/// A piece of text, positioned relative to the top left corner of the measurements.
+struct PositionedText {
+    x: u16,
+    y: u16,
+    style: StyleRole,
+    text: String,
 }
 
 pub(super) fn draw(
     readings: &[MetricReading],
-    is_big: bool,
+    digits: Digits,
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme, area };
-    for (x, y, style, text) in lay_out(readings, area.width, is_big) {
+    for PositionedText { x, y, style, text } in lay_out(readings, area.width, digits) {
         canvas.put(area.x + x, area.y + y, &text, style);
     }
+}
+
+pub(super) fn height(readings: &[MetricReading], width: u16, digits: Digits) -> u16 {
+    lay_out(readings, width, digits).iter().map(|piece| piece.y + 1).max().unwrap_or(0)
+}
+
+pub(super) fn can_use_block_digits(readings: &[MetricReading], width: u16, theme: &Theme) -> bool {
+    !theme.ascii && readings.first().is_some_and(|first| lay_out_block(first, width).is_some())
+}
+
+fn lay_out(readings: &[MetricReading], width: u16, digits: Digits) -> Vec<PositionedText> {
+    if digits == Digits::Block
+        && let [first, others @ ..] = readings
+        && let Some(mut pieces) = lay_out_block(first, width)
+    {
+        pieces.extend(lay_out_plain(others, width, Size::Small.rows()));
+        return pieces;
+    }
+    lay_out_plain(readings, width, 0)
+}
+
+/// Lays out a measurement in block digits, with its label at their bottom right. Returns `None` if
+/// it has no value yet or does not fit.
+fn lay_out_block(reading: &MetricReading, width: u16) -> Option<Vec<PositionedText>> {
+    let (number, label) = match reading.value {
+        MetricValue::Count(count) => (count.to_string(), reading.label.clone()),
+        MetricValue::Duration(span) => {
+            ((span.0 / 1_000).to_string(), format!("ms ({})", reading.label))
+        }
+        MetricValue::Pending => return None,
+    };
+    let label_x = big_text::width(&number, Size::Small) + 1;
+    let label_lines = wrapped(&label, width.checked_sub(label_x)?.into());
+    let label_y = Size::Small.rows().checked_sub(label_lines.len() as u16)?;
+    // `wrapped` splits a word that is wider than the row. Rejoining the rows then adds a space.
+    let has_split_word = label_lines.join(" ") != label;
+    if has_split_word {
+        return None;
+    }
+
+    let mut pieces = Vec::new();
+    for (y, text) in (0..).zip(big_text::big(&number, Size::Small)) {
+        pieces.push(PositionedText { x: 0, y, style: StyleRole::Accent, text });
+    }
+    for (y, text) in (label_y..).zip(label_lines) {
+        pieces.push(PositionedText { x: label_x, y, style: StyleRole::Title, text });
+    }
+    Some(pieces)
+}
+
+/// Lays out measurements from left to right, starting in row `top` and wrapping onto further rows.
+fn lay_out_plain(readings: &[MetricReading], width: u16, top: u16) -> Vec<PositionedText> {
+    let mut pieces = Vec::new();
+    let mut x = 0;
+    let mut y = top;
+    for reading in readings {
+        let value = format!(" {} ", reading.value.text());
+        let value_width = value.width() as u16;
+        let pending = if reading.value == MetricValue::Pending { ": none yet" } else { "" };
+        let label = format!("{}{pending}", reading.label);
+
+        let fits_in_row = x + value_width + 1 + label.width() as u16 <= width;
+        if x > 0 && (width < SHARED_ROW_MIN_WIDTH || !fits_in_row) {
+            x = 0;
+            y += 1;
+        }
+        pieces.push(PositionedText { x, y, style: StyleRole::Selection, text: value });
+        x += value_width + 1;
+
+        for word in label.split(' ') {
+            if x + word.width() as u16 > width {
+                x = CONTINUATION_INDENT;
+                y += 1;
+            }
+            pieces.push(PositionedText { x, y, style: StyleRole::Title, text: word.to_owned() });
+            x += word.width() as u16 + 1;
+        }
+        x += GAP;
+    }
+    pieces
 }

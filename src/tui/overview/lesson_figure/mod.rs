@@ -1,25 +1,37 @@
-//! The figure of a lesson step: one diagram for each of its runs, side by side.
+//! The figure of a lesson step: one panel for each of its runs, side by side.
 //!
 //! The overview shows everything about a run. A figure shows only what the step's text is about.
+//! Below a common caption, each panel has a title, some measurements, and the step's `Picture`.
+//!
+//! ```text
+//! caption: the protocol ─────────────────────── time
+//! title of run 1            │ title of run 2
+//! measurements              │ measurements
+//! picture                   │ picture
+//! ```
+//!
+//! A title includes the *headline*, a word for the state of the run such as NO LEADER. The *lane
+//! chart* is the timeline of faults, errors and failures. `options.asks` is set while a question is
+//! open, and hides what would reveal its answer.
 
 mod measured_values;
 mod monitor_vs_clients;
 mod observers;
 mod queue_length_bars;
 
+use measured_values::Digits;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::headline::Headline;
 use super::summary::RunSummary;
-use super::{
-    RowAllocator, cluster, draw_topology, lane_chart, latency_chart, observer_view, rate_chart,
-};
+use super::{RowAllocator, cluster, draw_topology, lane_chart, latency_chart, rate_chart};
 use crate::lab::assessment::{Assessment, BACKLOG_MIN, State};
 use crate::lessons::course::picture::Chart;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::tutor::diagrams_and_metrics::MetricReading;
+use crate::oracles::client_harm::Period;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::views::{cluster_title, sequence_diagram};
@@ -27,32 +39,35 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum height of the latency chart in a lesson figure, in rows.
-const CHART_MIN: u16 = 5;
-const DIAGRAM_MIN: u16 = 7;
-const GRAPH_MIN: u16 = 8;
-const LOAD_MIN: u16 = 3;
-/// The height at which the cluster is a ring, and so can show its walls.
-const NETWORK_MIN: u16 = 8;
+const LATENCY_HEIGHT_MIN: u16 = 5;
+const LATENCY_HEIGHT_MAX: u16 = 14;
+const SEQUENCE_HEIGHT_MIN: u16 = 7;
 /// Minimum panel width for a sequence diagram. A narrower panel shows the cluster diagram instead.
-const DIAGRAM_WIDTH_MIN: u16 = 34;
-/// Two heights of the cluster diagram, in rows: the height at which node boxes show every detail,
-/// and the maximum.
-const CLUSTER_HEIGHTS: (u16, u16) = (13, 25);
-const CHART_MAX: u16 = 14;
-/// The height of the lanes, if the cluster can spare it. Higher ones would repeat the latency chart.
-const LANES_MAX: u16 = 7;
+const SEQUENCE_WIDTH_MIN: u16 = 34;
+const SERVICE_GRAPH_HEIGHT_MIN: u16 = 8;
+const LOAD_HEIGHT_MIN: u16 = 3;
+/// The height at which the nodes are drawn in a ring, where a partition can be shown between them.
+const NETWORK_HEIGHT_MIN: u16 = 8;
+/// The height of the cluster diagram at which node boxes show every detail.
+const CLUSTER_HEIGHT_FULL: u16 = 13;
+const CLUSTER_HEIGHT_MAX: u16 = 25;
+/// The height of the lane chart, if the cluster can spare it. A higher one would repeat the latency
+/// chart.
+const LANE_CHART_HEIGHT_MAX: u16 = 7;
+/// Minimum width at which the caption says from when the measurements count.
+const PERIOD_MIN_WIDTH: u16 = 70;
 /// Number of columns reserved for the simulated time at the right of the figure's caption.
 const CLOCK_WIDTH: u16 = 14;
-/// The caption, the title and one row of measures.
+/// The rows above a panel's nodes: the caption, the title and one row of measurements.
 const ROWS_ABOVE_NODES: u16 = 3;
-/// Number of blank columns between side-by-side panels.
+/// Number of columns between side-by-side panels. The dividing line is in the middle one.
 const GUTTER: u16 = 3;
 
 /// One panel of a figure, which shows a single simulation run.
 pub(crate) struct Panel<'a> {
     pub name: &'a str,
     pub run: RunView<'a>,
+    /// The measurements above the picture, such as a count of failed requests.
     pub readings: Vec<MetricReading>,
 }
 
@@ -60,7 +75,7 @@ pub(crate) struct Figure<'a> {
     pub picture: Picture,
     pub panels: Vec<Panel<'a>>,
     /// The start and end of the time axis in the figure's charts.
-    pub period: (Instant, Instant),
+    pub period: Period,
     /// The target of the next fault, if the learner may inject one.
     pub target: Option<Address>,
     /// If set, the figure shows only what these nodes, clients or monitors can observe.
@@ -71,86 +86,6 @@ pub(crate) struct Figure<'a> {
 }
 
 impl Figure<'_> {
-    fn panel_width(&self, width: u16) -> u16 {
-        ((width + GUTTER) / self.panels.len().max(1) as u16).saturating_sub(GUTTER)
-    }
-
-    fn has_chain(&self) -> bool {
-        self.picture == Picture::Chain && !self.hides_chain && self.observers.is_none()
-    }
-
-    fn has_headline(&self, options: &ViewOptions<'_>) -> bool {
-        !options.asks
-            && self.observers.is_none()
-            && !matches!(self.picture, Picture::Symptoms | Picture::Protocol)
-    }
-
-    /// Returns whether the figure compares several runs that each have measurements, a fault and
-    /// the headline "HEALTHY". The headlines are then hidden, because "HEALTHY" would contradict a
-    /// lesson text that describes the fault.
-    fn is_before_any_failure(&self) -> bool {
-        let is_quiet = |panel: &Panel<'_>| {
-            !panel.readings.is_empty()
-                && !panel.run.session.faults().is_empty()
-                && Assessment::with_scene(panel.run.session, panel.run.scene).state
-                    == State::Healthy
-        };
-        self.panels.len() > 1 && self.panels.iter().all(is_quiet)
-    }
-
-    fn shows_several(&self, run: &RunView<'_>) -> bool {
-        match self.picture {
-            Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG_MIN),
-            Picture::Network => cluster::Partition::of(run).sides() > 2,
-            _ => false,
-        }
-    }
-
-    fn has_title(&self, options: &ViewOptions<'_>) -> bool {
-        self.panels.len() > 1 || self.observers.is_some() || self.has_headline(options)
-    }
-
-    fn axes(&self) -> latency_chart::Axes {
-        let (start, end) = self.period;
-        let requests = self.panels.iter().map(|panel| panel.run.session).flat_map(|session| {
-            session.requests().newest(session.next_record()).take_while(|it| it.at >= start)
-        });
-        let responses = requests.filter(|request| !request.status.is_failed());
-        latency_chart::Axes {
-            start,
-            end,
-            peak: responses.map(|it| it.latency).max().unwrap_or_default(),
-        }
-    }
-
-    /// Returns the minimum height at which a panel's diagram is legible.
-    fn min_diagram_height(&self, run: &RunView<'_>) -> u16 {
-        let nodes = cluster::min_height(run.scene.nodes.len());
-        match self.picture {
-            _ if self.observers.is_some() => nodes + 1,
-            Picture::Latency => CHART_MIN,
-            Picture::Load => LOAD_MIN,
-            Picture::Alarms => monitor_vs_clients::HEIGHT,
-            Picture::Symptoms => monitor_vs_clients::HEIGHT + CHART_MIN,
-            Picture::Messages => DIAGRAM_MIN,
-            Picture::Protocol => cluster::min_diagram_height(run.scene.nodes.len()),
-            _ if super::is_service_graph(run) => GRAPH_MIN,
-            Picture::Network => nodes.max(NETWORK_MIN),
-            _ => nodes,
-        }
-    }
-
-    /// Returns the minimum height of the whole figure.
-    pub fn min_height(&self, options: &ViewOptions<'_>, width: u16) -> u16 {
-        let width = self.panel_width(width);
-        let readings =
-            self.panels.iter().map(|it| measured_values::height(&it.readings, width, false));
-        let pictures = self.panels.iter().map(|panel| self.min_diagram_height(&panel.run));
-        let chain = if self.has_chain() { lane_chart::HEIGHT_MIN } else { 0 };
-        let fixed = 1 + u16::from(self.has_title(options)) + chain;
-        fixed + readings.max().unwrap_or(0) + pictures.max().unwrap_or(0)
-    }
-
     pub fn draw(
         &self,
         options: &ViewOptions<'_>,
@@ -160,32 +95,100 @@ impl Figure<'_> {
     ) {
         let mut rows = RowAllocator { remaining: area };
         self.draw_caption(options, rows.top(1), buf);
-        // Large numbers must leave room for the nodes at their usual size, which a table needs.
-        let has_nodes = matches!(self.picture, Picture::Cluster | Picture::Network);
-        let usual = if has_nodes { CLUSTER_HEIGHTS.0 + ROWS_ABOVE_NODES } else { 0 };
-        let spare = area.height.saturating_sub(self.min_height(options, area.width).max(usual));
+
         let width = self.panel_width(area.width);
-        let height = |panel: &Panel<'_>, big| measured_values::height(&panel.readings, width, big);
-        let fits = |panel: &Panel<'_>| {
-            measured_values::can_be_big(&panel.readings, width, options.theme)
-                && height(panel, true) <= height(panel, false) + spare
-        };
-        let big = self.panels.iter().all(fits);
-        let readings = self.panels.iter().map(|panel| height(panel, big)).max().unwrap_or(0);
+        let digits = self.choose_digits(options, area);
+        let readings_height = self.readings_height(width, digits);
         for (index, panel) in (0..).zip(&self.panels) {
-            let at = Rect { x: area.x + index * (width + GUTTER), width, ..rows.remaining };
-            let mut canvas = Canvas { buf, theme: options.theme, area };
-            for y in (at.y..at.bottom()).filter(|_| index > 0) {
-                canvas.glyph(at.x - 2, y, '│', StyleRole::Border);
+            let column = Rect { x: area.x + index * (width + GUTTER), width, ..rows.remaining };
+            if index > 0 {
+                let mut canvas = Canvas { buf, theme: options.theme, area };
+                for y in column.y..column.bottom() {
+                    canvas.glyph(column.x - 2, y, '│', StyleRole::Border);
+                }
             }
-            let mut rows = RowAllocator { remaining: at };
+
+            let mut panel_rows = RowAllocator { remaining: column };
             let summary = RunSummary::read(&panel.run).with_conflicting_values();
             if self.has_title(options) {
-                self.draw_title(panel, &summary, options, &mut rows, buf);
+                self.draw_title(panel, &summary, options, panel_rows.top(1), buf);
             }
-            measured_values::draw(&panel.readings, big, options.theme, rows.top(readings), buf);
-            self.draw_body(panel, &summary, options, rows, buf, hits);
+            let readings_area = panel_rows.top(readings_height);
+            measured_values::draw(&panel.readings, digits, options.theme, readings_area, buf);
+            self.draw_picture(&summary, options, panel_rows.remaining, buf, hits);
         }
+    }
+
+    /// Returns the minimum height of the whole figure.
+    pub fn min_height(&self, options: &ViewOptions<'_>, width: u16) -> u16 {
+        let caption_and_title = if self.has_title(options) { 2 } else { 1 };
+        let readings = self.readings_height(self.panel_width(width), Digits::Plain);
+        let pictures = self.panels.iter().map(|panel| self.min_picture_height(&panel.run));
+        let lane_chart = if self.has_lane_chart() { lane_chart::HEIGHT_MIN } else { 0 };
+        caption_and_title + readings + pictures.max().unwrap_or(0) + lane_chart
+    }
+
+    /// Returns the minimum height at which a panel's picture is legible.
+    fn min_picture_height(&self, run: &RunView<'_>) -> u16 {
+        let cluster_height = cluster::min_height(run.scene.nodes.len());
+        match self.picture {
+            _ if self.observers.is_some() => cluster_height + 1,
+            Picture::Latency => LATENCY_HEIGHT_MIN,
+            Picture::Load => LOAD_HEIGHT_MIN,
+            Picture::Alarms => monitor_vs_clients::HEIGHT,
+            Picture::Symptoms => monitor_vs_clients::HEIGHT + LATENCY_HEIGHT_MIN,
+            Picture::Messages => SEQUENCE_HEIGHT_MIN,
+            Picture::Protocol => cluster::min_diagram_height(run.scene.nodes.len()),
+            _ if super::is_service_graph(run) => SERVICE_GRAPH_HEIGHT_MIN,
+            Picture::Network => cluster_height.max(NETWORK_HEIGHT_MIN),
+            _ => cluster_height,
+        }
+    }
+
+    /// Divides the width among the panels, with a gutter between each two.
+    fn panel_width(&self, figure_width: u16) -> u16 {
+        ((figure_width + GUTTER) / self.panels.len().max(1) as u16).saturating_sub(GUTTER)
+    }
+
+    /// Returns the height of the measurements, which is the same in every panel.
+    fn readings_height(&self, panel_width: u16, digits: Digits) -> u16 {
+        let readings = self.panels.iter().map(|panel| &panel.readings);
+        let heights =
+            readings.map(|readings| measured_values::height(readings, panel_width, digits));
+        heights.max().unwrap_or(0)
+    }
+
+    /// Chooses block digits for the measurements if every panel has room for them.
+    fn choose_digits(&self, options: &ViewOptions<'_>, area: Rect) -> Digits {
+        let mut needed_rows = self.min_height(options, area.width);
+        // Block digits must leave room for the cluster at its full height, which the protocol's
+        // table of state needs.
+        if matches!(self.picture, Picture::Cluster | Picture::Network) {
+            needed_rows = needed_rows.max(CLUSTER_HEIGHT_FULL + ROWS_ABOVE_NODES);
+        }
+        let spare_rows = area.height.saturating_sub(needed_rows);
+
+        let width = self.panel_width(area.width);
+        let all_fit = self.panels.iter().all(|Panel { readings, .. }| {
+            measured_values::can_use_block_digits(readings, width, options.theme)
+                && measured_values::height(readings, width, Digits::Block)
+                    <= measured_values::height(readings, width, Digits::Plain) + spare_rows
+        });
+        if all_fit { Digits::Block } else { Digits::Plain }
+    }
+
+    fn has_lane_chart(&self) -> bool {
+        self.picture == Picture::Chain && !self.hides_chain && self.observers.is_none()
+    }
+
+    fn has_title(&self, options: &ViewOptions<'_>) -> bool {
+        self.panels.len() > 1 || self.observers.is_some() || self.has_headline(options)
+    }
+
+    fn has_headline(&self, options: &ViewOptions<'_>) -> bool {
+        !options.asks
+            && self.observers.is_none()
+            && !matches!(self.picture, Picture::Symptoms | Picture::Protocol)
     }
 
     /// Draws the figure's top row: a horizontal line labelled with the protocol and the simulated
@@ -194,175 +197,112 @@ impl Figure<'_> {
         let Some(first) = self.panels.first() else { return };
         let mut canvas = Canvas { buf, theme: options.theme, area };
         canvas.put(area.x, area.y, &"─".repeat(area.width.into()), StyleRole::Border);
+
+        // Name the protocol only if every panel has the same one.
         let name = cluster_title(&first.run);
         if self.panels.iter().all(|panel| cluster_title(&panel.run) == name) {
-            let session = first.run.session;
-            // With a table, the cards show facts instead of logs, and a square is a vote.
-            let has_logs = session.facts().replicates_log
-                && first.readings.is_empty()
-                && session.diagram(first.run.scene, None).is_none();
-            let has_boxes = matches!(self.picture, Picture::Cluster | Picture::Chain)
-                && self.observers.is_none();
-            let legend = (has_logs && has_boxes)
-                .then(|| format!("{name}; log entries: ■ committed □ not yet · missing "));
-            let wordings: Vec<String> = legend.into_iter().chain([name + " "]).collect();
-            canvas.put_first_fit(
-                Rect { width: area.width.saturating_sub(CLOCK_WIDTH), ..area },
-                &wordings,
-                StyleRole::Muted,
-            );
+            let mut wordings = Vec::new();
+            if self.shows_logs(first) {
+                wordings.push(format!("{name}; log entries: ■ committed □ not yet · missing "));
+            }
+            wordings.push(format!("{name} "));
+            let name_area = Rect { width: area.width.saturating_sub(CLOCK_WIDTH), ..area };
+            canvas.put_first_fit(name_area, &wordings, StyleRole::Muted);
         }
+
+        let start = self.period.start;
         let now = instant(first.run.scene.now);
-        let is_narrowed = self.period.0 > Instant::ZERO && !first.readings.is_empty();
-        let counted = format!(" counted from {} to t = {now}", instant(self.period.0));
-        let clock = if is_narrowed && area.width >= 70 { counted } else { format!(" t = {now}") };
-        canvas.put(
-            area.right().saturating_sub(clock.width() as u16),
-            area.y,
-            &clock,
-            StyleRole::Muted,
-        );
+        let counts_part_of_run = start > Instant::ZERO && !first.readings.is_empty();
+        let clock = if counts_part_of_run && area.width >= PERIOD_MIN_WIDTH {
+            format!(" counted from {} to t = {now}", instant(start))
+        } else {
+            format!(" t = {now}")
+        };
+        let x = area.right().saturating_sub(clock.width() as u16);
+        canvas.put(x, area.y, &clock, StyleRole::Muted);
     }
 
-    /// Draws the run's name and headline.
+    /// Returns whether a panel's node boxes show their logs, which need a legend.
+    fn shows_logs(&self, panel: &Panel<'_>) -> bool {
+        let RunView { session, scene, .. } = panel.run;
+        let has_node_boxes =
+            matches!(self.picture, Picture::Cluster | Picture::Chain) && self.observers.is_none();
+        // If the protocol has a diagram of its own, the boxes do not show logs. A square then means
+        // a vote, so the legend would be wrong.
+        has_node_boxes
+            && session.facts().replicates_log
+            && panel.readings.is_empty()
+            && session.diagram(scene, None).is_none()
+    }
+
+    /// Draws the run's name and the headline's word. A lone panel has no name, and explains the word
+    /// instead.
     fn draw_title(
         &self,
         panel: &Panel<'_>,
         summary: &RunSummary<'_>,
         options: &ViewOptions<'_>,
-        rows: &mut RowAllocator,
+        area: Rect,
         buf: &mut Buffer,
     ) {
-        let verdict = self.has_headline(options).then(|| Headline::read(summary));
-        let verdict = verdict.filter(|_| !self.is_before_any_failure());
+        let mut canvas = Canvas { buf, theme: options.theme, area };
         let is_alone = self.panels.len() == 1 && self.observers.is_none();
-        let at = rows.top(1);
-        let mut canvas = Canvas { buf, theme: options.theme, area: at };
-        let x =
-            if is_alone { at.x } else { canvas.put(at.x, at.y, panel.name, StyleRole::Title) + 2 };
-        let Some(Headline { word, ink, says }) = verdict else { return };
-        let rest = |x: u16| Rect { x, width: at.right().saturating_sub(x), ..at };
-        let after = x + word.width() as u16 + 2;
-        canvas.put_first_fit(rest(x), &[word], ink);
-        if is_alone {
-            // Show both sentences of the headline together only if the panel has no measurements.
-            // The second sentence may count requests over another period and seem to contradict
-            // them.
-            let both = panel.readings.is_empty().then(|| says.join(" "));
-            // Skip the headline's first sentence if the diagram shows several long queues or a
-            // three-way partition, because that sentence mentions only one queue or one cut link.
-            let skipped = usize::from(self.shows_several(&panel.run));
-            let wordings: Vec<String> = both
-                .filter(|_| skipped == 0)
-                .into_iter()
-                .chain(says.into_iter().skip(skipped))
-                .collect();
-            canvas.put_first_fit(rest(after), &wordings, StyleRole::Text);
+        let mut word_x = area.x;
+        if !is_alone {
+            word_x = canvas.put(area.x, area.y, panel.name, StyleRole::Title) + 2;
         }
-    }
-
-    fn draw_body(
-        &self,
-        panel: &Panel<'_>,
-        summary: &RunSummary<'_>,
-        options: &ViewOptions<'_>,
-        mut rows: RowAllocator,
-        buf: &mut Buffer,
-        hits: &mut Vec<Hit>,
-    ) {
-        let (run, slo) = (&panel.run, summary.assessment.current.requests.slo);
-        if let Some(observers) = &self.observers {
-            let mut canvas = Canvas { buf, theme: options.theme, area: rows.remaining };
-            if observers::draw(&observer_view::Seen::new(run, observers), &mut canvas).is_none() {
-                observer_view::draw(run, observers, options, rows.remaining, buf, hits);
-            }
+        if !self.has_headline(options) || self.is_before_any_failure() {
             return;
         }
-        let nodes = cluster::min_height(run.scene.nodes.len());
-        let has_chain = self.has_chain();
-        let spare = rows.remaining.height.saturating_sub(CLUSTER_HEIGHTS.0);
-        let lanes = if has_chain { spare.clamp(lane_chart::HEIGHT_MIN, LANES_MAX) } else { 0 };
-        let mut height = rows.remaining.height.saturating_sub(lanes);
-        let plot = |summary: &RunSummary<'_>, area: Rect, buf: &mut Buffer| {
-            let area = Rect { height: area.height.min(CHART_MAX), ..area };
-            latency_chart::draw_period(summary, self.axes(), options, area, buf);
-        };
-        let gutter = latency_chart::gutter(rows.remaining.width, slo.is_some());
-        let alarms = |rows: &mut RowAllocator, buf: &mut Buffer| {
-            let area = rows.top(monitor_vs_clients::HEIGHT);
-            monitor_vs_clients::draw(run, self.period, gutter, options, area, buf);
-        };
+
+        let Headline { word, ink: style, says: sentences } = Headline::read(summary);
+        let row_from = |x: u16| Rect { x, width: area.right().saturating_sub(x), ..area };
+        let explanation_x = word_x + word.width() as u16 + 2;
+        canvas.put_first_fit(row_from(word_x), &[word], style);
+        if is_alone {
+            let wordings = self.explanation_wordings(panel, sentences);
+            canvas.put_first_fit(row_from(explanation_x), &wordings, StyleRole::Text);
+        }
+    }
+
+    /// Returns whether the figure compares several runs that each have measurements, a fault and
+    /// the headline "HEALTHY". The headlines are then hidden, because "HEALTHY" would contradict a
+    /// lesson text that describes the fault.
+    fn is_before_any_failure(&self) -> bool {
+        self.panels.len() > 1
+            && self.panels.iter().all(|Panel { run, readings, .. }| {
+                !readings.is_empty()
+                    && !run.session.faults().is_empty()
+                    && Assessment::with_scene(run.session, run.scene).state == State::Healthy
+            })
+    }
+
+    /// Returns the ways to show the headline's two sentences in one row, best first.
+    fn explanation_wordings(&self, panel: &Panel<'_>, [first, second]: [String; 2]) -> Vec<String> {
+        // Omit the first sentence if the picture shows more than it says: it mentions only one
+        // queue or one cut link.
+        if self.shows_queues_or_many_sides(&panel.run) {
+            return vec![second];
+        }
+        // Beside measurements, use the second sentence only as a fallback. It may count requests
+        // over another period than they do, and seem to contradict them.
+        if !panel.readings.is_empty() {
+            return vec![first, second];
+        }
+        vec![format!("{first} {second}"), first, second]
+    }
+
+    /// Returns whether the picture is about long queues, or a partition with more than two sides.
+    fn shows_queues_or_many_sides(&self, run: &RunView<'_>) -> bool {
         match self.picture {
-            Picture::Messages if rows.remaining.width < DIAGRAM_WIDTH_MIN => {}
-            Picture::Messages => {
-                return sequence_diagram::draw_without_values(
-                    run,
-                    options,
-                    rows.remaining,
-                    buf,
-                    hits,
-                );
-            }
-            Picture::Symptoms => {
-                let blind = RunView { faults: &[], ..*run };
-                alarms(&mut rows, buf);
-                return plot(&RunSummary::read(&blind), rows.remaining, buf);
-            }
-            Picture::Alarms => {
-                alarms(&mut rows, buf);
-                rows.top(1);
-                height = rows.remaining.height;
-            }
-            Picture::Load => return self.draw_load(summary, options, rows, buf, hits),
-            Picture::Queues => {
-                queue_length_bars::draw(summary, self.target, options, rows.top(nodes), buf, hits);
-                rows.top(1);
-                height = 0;
-            }
-            Picture::Latency => {
-                let chart =
-                    if height >= CHART_MIN + nodes + 2 { height - nodes - 1 } else { height };
-                plot(summary, rows.top(chart.min(CHART_MAX)), buf);
-                rows.top(1);
-                height = rows.remaining.height;
-            }
-            _ => {}
-        }
-        let at = rows.top(height.min(CLUSTER_HEIGHTS.1));
-        if at.height >= nodes || super::is_service_graph(run) {
-            self.draw_nodes(summary, options, at, buf, hits);
-        }
-        if has_chain {
-            // A click must not move a lesson's run to another time.
-            lane_chart::draw(summary, run.session, options, rows.top(lanes), buf, &mut Vec::new());
-        }
-        let is_plotted = self.picture == Picture::Latency || run.scene.clients == 0;
-        if rows.remaining.height > CHART_MIN + 2 && !is_plotted {
-            rows.top(1);
-            plot(summary, rows.remaining, buf);
+            Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG_MIN),
+            Picture::Network => cluster::Partition::of(run).sides() > 2,
+            _ => false,
         }
     }
 
-    /// Draws the load chart, and the queues below it if there is room.
-    pub(super) fn draw_load(
-        &self,
-        summary: &RunSummary<'_>,
-        options: &ViewOptions<'_>,
-        mut rows: RowAllocator,
-        buf: &mut Buffer,
-        hits: &mut Vec<Hit>,
-    ) {
-        let nodes = summary.moment.scene.nodes.len() as u16;
-        if rows.remaining.height >= LOAD_MIN + nodes {
-            queue_length_bars::draw(summary, self.target, options, rows.top(nodes), buf, hits);
-        }
-        let load = |run: &RunView<'_>| Chart::of_load(run.session, self.period);
-        let top = self.panels.iter().map(|panel| load(&panel.run).top).max().unwrap_or(0);
-        let mut canvas = Canvas { buf, theme: options.theme, area: rows.remaining };
-        rate_chart::draw(&Chart { top, ..load(summary.moment) }, rows.remaining, &mut canvas);
-    }
-
-    fn draw_nodes(
+    /// Draws a panel's picture. Unless that takes the whole area, the nodes and charts follow it.
+    fn draw_picture(
         &self,
         summary: &RunSummary<'_>,
         options: &ViewOptions<'_>,
@@ -370,8 +310,154 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let asks = options.asks && self.picture != Picture::Protocol;
-        let options = &ViewOptions { asks, ..options.clone() };
-        draw_topology(summary, options, self.target, area, buf, hits);
+        let run = summary.view();
+        if let Some(members) = &self.observers {
+            return observers::draw(run, members, options, area, buf, hits);
+        }
+
+        let cluster_height = cluster::min_height(run.scene.nodes.len());
+        let mut rows = RowAllocator { remaining: area };
+        match self.picture {
+            Picture::Messages if area.width >= SEQUENCE_WIDTH_MIN => {
+                return sequence_diagram::draw_without_values(run, options, area, buf, hits);
+            }
+            Picture::Load => return self.draw_load(summary, options, area, buf, hits),
+            Picture::Symptoms => {
+                self.draw_alarms(summary, options, &mut rows, buf);
+                // An operator does not know when faults were injected, so hide their markers.
+                let without_faults = RunView { faults: &[], ..*run };
+                let operator_summary = RunSummary::read(&without_faults);
+                return self.draw_latency(&operator_summary, options, rows.remaining, buf);
+            }
+            Picture::Alarms => {
+                self.draw_alarms(summary, options, &mut rows, buf);
+                rows.top(1);
+            }
+            Picture::Queues => {
+                let queues_area = rows.top(cluster_height);
+                queue_length_bars::draw(summary, self.target, options, queues_area, buf, hits);
+                rows.top(1);
+            }
+            Picture::Latency => {
+                // Leave room for a blank row and the cluster if the chart still gets more than its
+                // minimum height.
+                let fits_cluster = area.height >= LATENCY_HEIGHT_MIN + cluster_height + 2;
+                let height =
+                    if fits_cluster { area.height - cluster_height - 1 } else { area.height };
+                self.draw_latency(summary, options, rows.top(height.min(LATENCY_HEIGHT_MAX)), buf);
+                rows.top(1);
+            }
+            _ => {}
+        }
+        self.draw_nodes_and_charts(summary, options, rows.remaining, buf, hits);
+    }
+
+    /// Draws the nodes and the lane chart, and a latency chart in any rows that are left.
+    fn draw_nodes_and_charts(
+        &self,
+        summary: &RunSummary<'_>,
+        options: &ViewOptions<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        hits: &mut Vec<Hit>,
+    ) {
+        let run = summary.view();
+        let lane_chart_height = if self.has_lane_chart() {
+            let spare_rows = area.height.saturating_sub(CLUSTER_HEIGHT_FULL);
+            spare_rows.clamp(lane_chart::HEIGHT_MIN, LANE_CHART_HEIGHT_MAX)
+        } else {
+            0
+        };
+        let nodes_height = match self.picture {
+            // The queues already list the nodes.
+            Picture::Queues => 0,
+            _ => area.height.saturating_sub(lane_chart_height).min(CLUSTER_HEIGHT_MAX),
+        };
+
+        let mut rows = RowAllocator { remaining: area };
+        let nodes_area = rows.top(nodes_height);
+        let do_nodes_fit = nodes_area.height >= cluster::min_height(run.scene.nodes.len());
+        if do_nodes_fit || super::is_service_graph(run) {
+            // An open question hides the protocol's diagram, unless that diagram is the step's
+            // picture.
+            let hides_answer = options.asks && self.picture != Picture::Protocol;
+            let options = ViewOptions { asks: hides_answer, ..options.clone() };
+            draw_topology(summary, &options, self.target, nodes_area, buf, hits);
+        }
+        if self.has_lane_chart() {
+            let chart_area = rows.top(lane_chart_height);
+            // A click must not move a lesson's run to another time.
+            let ignored_hits = &mut Vec::new();
+            lane_chart::draw(summary, run.session, options, chart_area, buf, ignored_hits);
+        }
+
+        // Fill the remaining rows with a latency chart, unless the picture above already is one.
+        let wants_latency = self.picture != Picture::Latency && run.scene.clients > 0;
+        if wants_latency && rows.remaining.height > LATENCY_HEIGHT_MIN + 2 {
+            rows.top(1);
+            self.draw_latency(summary, options, rows.remaining, buf);
+        }
+    }
+
+    /// Draws the timelines of alarms and bad requests, in line with a latency chart below them.
+    fn draw_alarms(
+        &self,
+        summary: &RunSummary<'_>,
+        options: &ViewOptions<'_>,
+        rows: &mut RowAllocator,
+        buf: &mut Buffer,
+    ) {
+        let area = rows.top(monitor_vs_clients::HEIGHT);
+        let has_slo = summary.assessment.current.requests.slo.is_some();
+        let indent = latency_chart::gutter(area.width, has_slo);
+        let mut canvas = Canvas { buf, theme: options.theme, area };
+        monitor_vs_clients::draw(summary.view(), self.period, indent, &mut canvas);
+    }
+
+    fn draw_latency(
+        &self,
+        summary: &RunSummary<'_>,
+        options: &ViewOptions<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+    ) {
+        let area = Rect { height: area.height.min(LATENCY_HEIGHT_MAX), ..area };
+        latency_chart::draw_period(summary, self.latency_axes(), options, area, buf);
+    }
+
+    /// Returns axes on which the latencies of every panel fit.
+    fn latency_axes(&self) -> latency_chart::Axes {
+        let Period { start, end } = self.period;
+        let sessions = self.panels.iter().map(|panel| panel.run.session);
+        let requests = sessions.flat_map(|session| {
+            let newest_first = session.requests().newest(session.next_record());
+            newest_first.take_while(|request| request.at >= start)
+        });
+        let responses = requests.filter(|request| !request.status.is_failed());
+        let peak = responses.map(|response| response.latency).max().unwrap_or_default();
+        latency_chart::Axes { start, end, peak }
+    }
+
+    /// Draws the load chart, on the same scale in every panel. The queues go above it if there is
+    /// room.
+    pub(super) fn draw_load(
+        &self,
+        summary: &RunSummary<'_>,
+        options: &ViewOptions<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        hits: &mut Vec<Hit>,
+    ) {
+        let mut rows = RowAllocator { remaining: area };
+        let node_count = summary.scene().nodes.len() as u16;
+        if area.height >= LOAD_HEIGHT_MIN + node_count {
+            queue_length_bars::draw(summary, self.target, options, rows.top(node_count), buf, hits);
+        }
+
+        let charts = self.panels.iter().map(|panel| Chart::of_load(panel.run.session, self.period));
+        let top = charts.map(|chart| chart.top).max().unwrap_or(0);
+        let chart = Chart { top, ..Chart::of_load(summary.session(), self.period) };
+        let mut canvas = Canvas { buf, theme: options.theme, area: rows.remaining };
+        rate_chart::draw(&chart, rows.remaining, &mut canvas);
     }
 }

@@ -5,8 +5,6 @@
 
 use ascii_dag::{Graph, LayoutConfig};
 
-use crate::sim::collections::Sort;
-
 /// A group of call edges that is drawn as one branching line (a "net", as in circuit routing). All
 /// calls from one node to nodes on its right form one net. A call that closes a cycle forms a net
 /// of its own.
@@ -14,8 +12,26 @@ use crate::sim::collections::Sort;
 pub(super) struct Net {
     /// The graph node at the left end of this branching line. All branches start there.
     pub node: usize,
-    /// The branches of the line, as (edge index, graph node at the edge's right end).
-    pub branches: Vec<(usize, usize)>,
+    pub branches: Vec<Branch>,
+}
+
+/// One edge of a net.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Branch {
+    /// The index in `Layers::edges`.
+    pub edge: usize,
+    /// The graph node at the edge's right end.
+    pub end: usize,
+}
+
+impl Net {
+    fn has_edge(&self, edge: usize) -> bool {
+        self.branches.iter().any(|branch| branch.edge == edge)
+    }
+
+    fn ends_at(&self, node: usize) -> bool {
+        self.branches.iter().any(|branch| branch.end == node)
+    }
 }
 
 /// An item in a column of the graph layout: a node, or a line that passes through the column.
@@ -47,27 +63,41 @@ impl Layers {
         for node in 0..count {
             graph.add_node(node, "");
         }
-        let ranked: Vec<usize> = (0..edges.len()).filter(|e| edges[*e].0 != edges[*e].1).collect();
-        for edge in &ranked {
-            graph.add_edge(edges[*edge].0, edges[*edge].1, None);
+        // Self-loops are left out, so `graph` numbers the edges differently. This maps its numbers
+        // to indices in `edges`.
+        let mut edge_indices = Vec::new();
+        for (index, &(caller, callee)) in edges.iter().enumerate() {
+            if caller != callee {
+                graph.add_edge(caller, callee, None);
+                edge_indices.push(index);
+            }
         }
+
+        // An edge gets a dummy node, which has an `edge_index`, in each column that it passes
+        // through.
         let mut config = LayoutConfig::quality();
         config.include_dummy_nodes = true;
         let layout = graph.compute_layout_with_config(&config);
-        let mut column_of = vec![0; count];
         let mut nodes = layout.nodes().to_vec();
-        nodes.order_by_key(|node| (node.level, node.x));
+        // `ascii-dag` lays the graph out from top to bottom. Its `level` becomes our column, and
+        // its `x` the order within that column.
+        nodes.sort_by_key(|node| (node.level, node.x));
+
+        let mut column_of = vec![0; count];
         for node in nodes.iter().filter(|node| node.edge_index.is_none()) {
             column_of[node.id] = node.level;
         }
-        let nets = nets(&edges, &column_of);
-        let mut columns = vec![Vec::new(); column_of.iter().max().map_or(0, |last| last + 1)];
+        let nets = group_into_nets(&edges, &column_of);
+
+        let column_count = column_of.iter().max().map_or(0, |last| last + 1);
+        let mut columns = vec![Vec::new(); column_count];
         for node in nodes {
-            let has = |net: &Net, edge: usize| net.branches.iter().any(|it| it.0 == ranked[edge]);
-            let net = node.edge_index.and_then(|edge| nets.iter().position(|net| has(net, edge)));
-            let slot = net.map_or(ColumnItem::Node(node.id), ColumnItem::PassThrough);
-            if !columns[node.level].contains(&slot) {
-                columns[node.level].push(slot);
+            let edge = node.edge_index.map(|number| edge_indices[number]);
+            let net = edge.and_then(|edge| nets.iter().position(|net| net.has_edge(edge)));
+            let item = net.map_or(ColumnItem::Node(node.id), ColumnItem::PassThrough);
+            // The edges of one net share one row.
+            if !columns[node.level].contains(&item) {
+                columns[node.level].push(item);
             }
         }
         Layers { columns, column_of, nets, edges }
@@ -75,39 +105,42 @@ impl Layers {
 
     /// Returns whether the line with index `net` is a self-loop: a service that calls itself.
     pub fn is_loop(&self, net: usize) -> bool {
-        self.nets[net].branches[0].1 == self.nets[net].node
+        self.nets[net].branches[0].end == self.nets[net].node
     }
 
-    /// Returns the indices in `nets` of the lines that enter `slot` from the left.
-    pub fn entering(&self, slot: ColumnItem) -> Vec<usize> {
-        let node = match slot {
+    /// Returns the indices in `nets` of the lines that enter `item` from the left.
+    pub fn entering(&self, item: ColumnItem) -> Vec<usize> {
+        let node = match item {
             ColumnItem::PassThrough(net) => return vec![net],
             ColumnItem::Node(node) => node,
         };
-        let ends_here = |net: &usize| self.nets[*net].branches.iter().any(|(_, end)| *end == node);
-        (0..self.nets.len()).filter(ends_here).filter(|net| !self.is_loop(*net)).collect()
+        (0..self.nets.len())
+            .filter(|&net| self.nets[net].ends_at(node) && !self.is_loop(net))
+            .collect()
     }
 
-    /// Returns the indices in `nets` of the lines that leave `slot` on its right side. A self-loop
+    /// Returns the indices in `nets` of the lines that leave `item` on its right side. A self-loop
     /// is listed twice, because both of its ends are on that side.
-    pub fn leaving(&self, slot: ColumnItem) -> Vec<usize> {
-        let node = match slot {
+    pub fn leaving(&self, item: ColumnItem) -> Vec<usize> {
+        let node = match item {
             ColumnItem::PassThrough(net) => return vec![net],
             ColumnItem::Node(node) => node,
         };
-        let nets = (0..self.nets.len()).filter(|net| self.nets[*net].node == node);
-        nets.flat_map(|net| vec![net; 1 + usize::from(self.is_loop(net))]).collect()
+        let nets = (0..self.nets.len()).filter(|&net| self.nets[net].node == node);
+        nets.flat_map(|net| if self.is_loop(net) { vec![net, net] } else { vec![net] }).collect()
     }
 }
 
-fn nets(edges: &[(usize, usize)], column_of: &[usize]) -> Vec<Net> {
-    let forward = |node| Net { node, branches: Vec::new() };
-    let mut nets: Vec<Net> = (0..column_of.len()).map(forward).collect();
+fn group_into_nets(edges: &[(usize, usize)], column_of: &[usize]) -> Vec<Net> {
+    // Start with one net for each node's calls to the right.
+    let mut nets: Vec<Net> =
+        (0..column_of.len()).map(|node| Net { node, branches: Vec::new() }).collect();
     for (edge, &(caller, callee)) in edges.iter().enumerate() {
         if column_of[caller] < column_of[callee] {
-            nets[caller].branches.push((edge, callee));
+            nets[caller].branches.push(Branch { edge, end: callee });
         } else {
-            nets.push(Net { node: callee, branches: vec![(edge, caller)] });
+            // This call closes a cycle, so the callee is at its left end.
+            nets.push(Net { node: callee, branches: vec![Branch { edge, end: caller }] });
         }
     }
     nets.retain(|net| !net.branches.is_empty());

@@ -1,8 +1,12 @@
 //! Turns the routes of edges into box-drawing characters.
+//!
+//! Each cell on a route has *arms* towards the neighbouring cells on that route. Routes from the
+//! same caller (a *net*) merge their arms, so `╮` and `─` in one cell become `┬`.
 
 use std::collections::BTreeMap;
 
 use super::layout::Route;
+use crate::tui::widgets::theme::StyleRole;
 
 const UP: usize = 1;
 const RIGHT: usize = 2;
@@ -26,42 +30,77 @@ pub(super) enum Emphasis {
     Failing,
 }
 
+impl Emphasis {
+    pub const fn style(self) -> StyleRole {
+        match self {
+            Emphasis::Normal => StyleRole::Muted,
+            Emphasis::Selected => StyleRole::Accent,
+            Emphasis::Failing => StyleRole::Failure,
+        }
+    }
+}
+
+/// A cell of the screen, as (x, y).
+type Point = (u16, u16);
+
+/// The part of one net that lies in one cell.
+#[derive(Default)]
+struct Stroke {
+    /// A bit mask of `UP`, `RIGHT`, `DOWN` and `LEFT`.
+    arms: usize,
+    emphasis: Emphasis,
+}
+
+/// The strokes by their cell and the index of their net.
+type Strokes = BTreeMap<(Point, usize), Stroke>;
+
 /// Returns the glyph for every cell that an edge covers. Where unrelated edges cross, only the
 /// vertical one is drawn, so that a crossing never looks like a junction.
 pub(super) fn glyphs<'a>(
     routes: impl Iterator<Item = (&'a Route, Emphasis)>,
-) -> BTreeMap<(u16, u16), (char, Emphasis)> {
-    let mut cells: BTreeMap<((u16, u16), usize), (usize, Emphasis)> = BTreeMap::new();
-    let mut arrows = Vec::new();
+) -> BTreeMap<Point, (char, Emphasis)> {
+    let mut strokes = Strokes::new();
+    let mut arrowheads = Vec::new();
     for (route, emphasis) in routes {
-        let mut add = |at: (u16, u16), arm: usize| {
-            let cell = cells.entry((at, route.net)).or_default();
-            *cell = (cell.0 | arm, cell.1.max(emphasis));
-        };
-        for leg in route.path.windows(2) {
-            let ((x, y), (to_x, to_y)) = (leg[0].min(leg[1]), leg[0].max(leg[1]));
-            for x in x..to_x {
-                add((x, y), RIGHT);
-                add((x + 1, y), LEFT);
-            }
-            for y in y..to_y {
-                add((x, y), DOWN);
-                add((x, y + 1), UP);
-            }
-        }
-        if let [.., before, tip] = route.path[..] {
-            arrows.push((tip, (if before.0 < tip.0 { '►' } else { '◄' }, emphasis)));
+        add_strokes(&mut strokes, route, emphasis);
+        // A route always ends with a horizontal run, whose direction is that of the arrowhead.
+        if let [.., (last_corner_x, _), (x, y)] = route.path[..] {
+            let arrowhead = if last_corner_x < x { '►' } else { '◄' };
+            arrowheads.push(((x, y), (arrowhead, emphasis)));
         }
     }
+
     let mut glyphs = BTreeMap::new();
-    for ((at, _), (arms, emphasis)) in cells {
+    for ((point, _), Stroke { arms, emphasis }) in strokes {
         let glyph = if emphasis == Emphasis::Failing { THICK[arms] } else { THIN[arms] };
-        if arms & (UP | DOWN) != 0 || !glyphs.contains_key(&at) {
-            glyphs.insert(at, (glyph, emphasis));
+        let is_vertical = arms & (UP | DOWN) != 0;
+        if is_vertical || !glyphs.contains_key(&point) {
+            glyphs.insert(point, (glyph, emphasis));
         }
     }
-    glyphs.extend(arrows);
+    glyphs.extend(arrowheads);
     glyphs
+}
+
+fn add_strokes(strokes: &mut Strokes, route: &Route, emphasis: Emphasis) {
+    let mut add_arm = |point: Point, arm: usize| {
+        let stroke = strokes.entry((point, route.net)).or_default();
+        stroke.arms |= arm;
+        stroke.emphasis = stroke.emphasis.max(emphasis);
+    };
+    // The line between two corners is either horizontal or vertical, so only one inner loop runs.
+    for corners in route.path.windows(2) {
+        let (left, top) = corners[0].min(corners[1]);
+        let (right, bottom) = corners[0].max(corners[1]);
+        for x in left..right {
+            add_arm((x, top), RIGHT);
+            add_arm((x + 1, top), LEFT);
+        }
+        for y in top..bottom {
+            add_arm((left, y), DOWN);
+            add_arm((left, y + 1), UP);
+        }
+    }
 }
 
 #[cfg(test)]

@@ -16,10 +16,11 @@ mod service_and_edge_health;
 mod service_box;
 
 use edge_glyphs::Emphasis;
+use layout::Route;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use select_subgraph::PlacedSubgraph;
-use service_and_edge_health::GraphState;
+use service_and_edge_health::{Edge, GraphState};
 
 use super::RowAllocator;
 use super::summary::RunSummary;
@@ -42,14 +43,15 @@ pub(crate) fn focused_instance(
     selection: Selection,
     target: Option<Address>,
 ) -> Option<Address> {
-    if let Selection::Member(who) | Selection::Link(who, _) = selection {
-        return Some(who);
+    if let Selection::Member(instance) | Selection::Link(instance, _) = selection {
+        return Some(instance);
     }
-    let newest = faults.last().and_then(|(fault, _)| session.targets_of(fault.id));
-    newest.and_then(|targets| targets.iter().copied().find(|who| who.is_node())).or(target)
+    let newest_targets = faults.last().and_then(|(fault, _)| session.targets_of(fault.id));
+    newest_targets.unwrap_or_default().iter().copied().find(|member| member.is_node()).or(target)
 }
 
 /// Draws the whole service graph, or only the neighbourhood of one service if it does not fit.
+/// `target` is the target of the next fault. Without one, no service is highlighted.
 pub(super) fn draw(
     summary: &RunSummary<'_>,
     flow: &Flow,
@@ -63,96 +65,120 @@ pub(super) fn draw(
         return;
     }
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let (graph_state, mut rows) =
-        (GraphState::read(summary, flow), RowAllocator { remaining: area });
+    let state = GraphState::read(summary, flow);
+    let mut rows = RowAllocator { remaining: area };
     if area.height >= EDGE_LIST_MIN_HEIGHT {
-        edge_labels::draw_failing_edges(&graph_state, rows.bottom(1), &mut canvas);
+        edge_labels::draw_failing_edges(&state, rows.bottom(1), &mut canvas);
     }
-    let chosen = if let Selection::Member(who) = options.target { Some(who) } else { target };
-    let selected = target.and(chosen).and_then(|who| flow.part(who));
-    let view = PlacedSubgraph::whole(&graph_state, rows.remaining).or_else(|| {
-        let focus =
-            focused_instance(summary.moment.session, summary.moment.faults, options.target, target);
-        let focus = flow.part(focus.unwrap_or(Address::Node(1)))?;
-        let caption = rows.top(u16::from(rows.remaining.height > 1));
-        let view = PlacedSubgraph::around(&graph_state, focus, rows.remaining)?;
-        if !caption.is_empty() {
-            canvas.put_first_fit(
-                caption,
-                &captions(&graph_state, focus, &view, target),
-                StyleRole::Muted,
-            );
+
+    // If the whole graph does not fit, show the part around one service, with a caption above it.
+    // `flow.part` returns the index of the service to which an instance belongs.
+    let mut view = if let Some(whole) = PlacedSubgraph::whole(&state, rows.remaining) {
+        whole
+    } else {
+        let run = summary.moment;
+        let instance = focused_instance(run.session, run.faults, options.target, target);
+        let Some(focus) = flow.part(instance.unwrap_or(Address::Node(1))) else { return };
+        let caption_row = rows.top(u16::from(rows.remaining.height > 1));
+        let Some(view) = PlacedSubgraph::around(&state, focus, rows.remaining) else { return };
+        if !caption_row.is_empty() {
+            let wordings = captions(&state, focus, &view, target);
+            canvas.put_first_fit(caption_row, &wordings, StyleRole::Muted);
         }
-        Some(view)
-    });
-    let Some(mut view) = view else { return };
-    for (node, index) in view.nodes.iter_mut().zip(&view.services) {
-        node.is_selected = selected == Some(*index);
+        view
+    };
+
+    // `options.target` is the user's selection. Without a selected instance, use the next fault's
+    // target.
+    let selected_instance =
+        if let Selection::Member(instance) = options.target { Some(instance) } else { target };
+    let selected_service = match selected_instance {
+        Some(instance) if target.is_some() => flow.part(instance),
+        _ => None,
+    };
+    for (node, service) in view.nodes.iter_mut().zip(&view.services) {
+        node.is_selected = selected_service == Some(*service);
     }
-    paint(&graph_state, &view, selected, &mut canvas);
-    for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
-        let instances = || node.service.instances.iter().map(|instance| instance.address);
-        let who = instances().find(|who| Some(*who) == chosen).or(instances().next());
-        let hit = |who| Hit { area: *at, pane: Pane::Grid, target: Selection::Member(who) };
-        hits.extend(who.map(hit));
-    }
+    paint(&state, &view, selected_service, &mut canvas);
+    add_hits(&view, selected_instance, hits);
 }
 
 /// Returns captions, longest first, that say how much of the graph is hidden when only part of it
 /// fits.
 fn captions(
-    graph_state: &GraphState,
+    state: &GraphState,
     focus: usize,
     view: &PlacedSubgraph<'_>,
     target: Option<Address>,
 ) -> Vec<String> {
-    let (name, hidden) =
-        (&graph_state.services[focus].name, graph_state.services.len() - view.nodes.len());
+    let name = &state.services[focus].name;
+    let hidden = state.services.len() - view.nodes.len();
+    let omitted = if hidden > 0 {
+        format!("{hidden} more out of view.")
+    } else {
+        "Only its own edges.".to_owned()
+    };
+    let legend = "+N: edges not drawn.";
     let keys = if target.is_some() { " Arrow keys move." } else { "" };
-    let (more, legend) = (format!("{hidden} more out of view."), "+N: edges not drawn.");
-    let more = if hidden > 0 { more } else { "Only its own edges.".to_owned() };
     vec![
-        format!("Around {name}. {more} {legend}{keys}"),
-        format!("{more} {legend}{keys}"),
-        format!("{more} {legend}"),
+        format!("Around {name}. {omitted} {legend}{keys}"),
+        format!("{omitted} {legend}{keys}"),
+        format!("{omitted} {legend}"),
         format!("{hidden} hidden; +N: hidden edges"),
     ]
 }
 
+/// Draws the edges, then their labels, and then the services.
 fn paint(
-    graph_state: &GraphState,
+    state: &GraphState,
     view: &PlacedSubgraph<'_>,
-    selected: Option<usize>,
+    selected_service: Option<usize>,
     canvas: &mut Canvas<'_>,
 ) {
-    let routes = view.placement.routes.iter().map(|route| {
-        let edge = &graph_state.edges[view.edges[route.edge]];
-        let emphasis = match () {
-            () if edge.is_degraded(&graph_state.services) => Emphasis::Failing,
-            () if [Some(edge.caller), Some(edge.callee)].contains(&selected) => Emphasis::Selected,
-            () => Emphasis::Normal,
-        };
-        (route, emphasis)
-    });
-    let glyphs = edge_glyphs::glyphs(routes.clone());
-    let style = |emphasis: Emphasis| match emphasis {
-        Emphasis::Normal => StyleRole::Muted,
-        Emphasis::Selected => StyleRole::Accent,
-        Emphasis::Failing => StyleRole::Failure,
-    };
-    for ((x, y), (glyph, emphasis)) in &glyphs {
-        canvas.glyph(*x, *y, *glyph, style(*emphasis));
+    let routes = &view.placement.routes;
+    let edge_of = |route: &Route| &state.edges[view.edges[route.edge]];
+
+    let glyphs = edge_glyphs::glyphs(
+        routes.iter().map(|route| (route, emphasis(edge_of(route), state, selected_service))),
+    );
+    for (&(x, y), &(glyph, emphasis)) in &glyphs {
+        canvas.glyph(x, y, glyph, emphasis.style());
     }
-    for (route, emphasis) in routes {
-        let edge = &graph_state.edges[view.edges[route.edge]];
-        edge_labels::draw_edge_label(edge, emphasis == Emphasis::Failing, route, canvas);
+    for route in routes {
+        edge_labels::draw_edge_label(edge_of(route), state, route, canvas);
     }
-    for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
-        let end = node.draw(*at, canvas);
+
+    for (node, area) in view.nodes.iter().zip(&view.placement.nodes) {
+        let text_end = node.draw(*area, canvas);
         // The text of a borderless service may end before its outgoing edge starts. Extend the
         // edge's line to the left to close that gap.
-        if let Some(&(glyph @ ('─' | '━'), emphasis)) = glyphs.get(&(at.right(), at.y)) {
-            (end + 1..at.right()).for_each(|x| _ = canvas.glyph(x, at.y, glyph, style(emphasis)));
+        if let Some(&(glyph @ ('─' | '━'), emphasis)) = glyphs.get(&(area.right(), area.y)) {
+            for x in text_end + 1..area.right() {
+                canvas.glyph(x, area.y, glyph, emphasis.style());
+            }
+        }
+    }
+}
+
+fn emphasis(edge: &Edge, state: &GraphState, selected_service: Option<usize>) -> Emphasis {
+    if edge.is_degraded(&state.services) {
+        Emphasis::Failing
+    } else if selected_service.is_some_and(|service| edge.touches(service)) {
+        Emphasis::Selected
+    } else {
+        Emphasis::Normal
+    }
+}
+
+/// Makes a click on a service select its first instance, unless one of them is already selected.
+fn add_hits(view: &PlacedSubgraph<'_>, selected_instance: Option<Address>, hits: &mut Vec<Hit>) {
+    for (node, area) in view.nodes.iter().zip(&view.placement.nodes) {
+        let instances = &node.service.instances;
+        let selected =
+            instances.iter().find(|instance| Some(instance.address) == selected_instance);
+        if let Some(instance) = selected.or(instances.first()) {
+            let target = Selection::Member(instance.address);
+            hits.push(Hit { area: *area, pane: Pane::Grid, target });
         }
     }
 }

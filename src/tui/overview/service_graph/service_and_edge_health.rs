@@ -1,13 +1,45 @@
 //! The current health of each service and call edge in a service graph, and which services are the
 //! root cause of failures.
+//!
+//! `GraphState::read` reads each service from the `Flow`, the measured traffic, whose
+//! `layout.parts` are the services. It then adds the edges, which supply the callees' request
+//! counts, and finally marks the root causes.
+//!
+//! A service is *faulty* if a fault targets it, and *impaired* if it shows symptoms, whatever their
+//! cause. An edge is *degraded* if its calls fail or wait. Calls are *stalled* if one has waited
+//! for a second in which none succeeded.
 
+use std::collections::BTreeSet;
+
+use crate::lab::FaultStatus;
 use crate::lab::session::track_service_calls::{CallStats, Counts, Phase};
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::{Flow, out_of_rotation};
-use crate::lab::{Fault, FaultStatus};
-
 use crate::sim::{Address, CallFailure, ProcessState, Utilisation};
 use crate::tui::overview::summary::RunSummary;
+use crate::tui::views::view_inputs::RunView;
+
+/// A queue of this length is more than a random burst would cause.
+const LONG_QUEUE: u64 = 10;
+
+/// How much of a resource is in use, such as workers or connections.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Usage {
+    pub used: u64,
+    pub capacity: u64,
+}
+
+impl Usage {
+    /// Adds up the (used, capacity) pairs of several instances.
+    fn total(pairs: impl Iterator<Item = (u64, u64)>) -> Usage {
+        let mut total = Usage::default();
+        for (used, capacity) in pairs {
+            total.used += used;
+            total.capacity += capacity;
+        }
+        total
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InstanceStatus {
@@ -29,20 +61,52 @@ pub(super) struct Instance {
     pub utilisation: Utilisation,
 }
 
+impl Instance {
+    /// Reads one instance. `unhealthy` lists the service's instances that are out of rotation.
+    fn read(
+        run: &RunView<'_>,
+        flow: &Flow,
+        address: Address,
+        unhealthy: &BTreeSet<Address>,
+    ) -> Instance {
+        // The instances of a traffic source are clients, which have no process state.
+        let node = if address.is_node() { run.scene.nodes.get(address.index()) } else { None };
+        let status = match (node.map(|node| node.life), flow.instance(address).phase) {
+            (Some(ProcessState::Down), _) => InstanceStatus::Crashed,
+            (_, Phase::Standby) => InstanceStatus::Standby,
+            (Some(ProcessState::Paused), _) => InstanceStatus::Paused,
+            (_, Phase::Starting) => InstanceStatus::Starting,
+            _ if unhealthy.contains(&address) => InstanceStatus::Unhealthy,
+            _ => InstanceStatus::Ready,
+        };
+        let utilisation = match status {
+            // These would otherwise report the figures from when they last ran.
+            InstanceStatus::Crashed | InstanceStatus::Standby => Utilisation::default(),
+            _ => run.session.pressure(address).unwrap_or_default(),
+        };
+        Instance { address, status, utilisation }
+    }
+}
+
 /// The calls from one service to another.
 #[derive(Clone, Debug)]
 pub(super) struct Edge {
+    /// The indices of the two services in `GraphState::services`.
     pub caller: usize,
     pub callee: usize,
     pub calls: CallStats,
-    /// Connection pool usage as (connections in use, pool size), summed over the caller's
-    /// instances.
-    pub pool: (u64, u64),
+    /// The connection pools for this callee, summed over the caller's instances.
+    pub pool: Usage,
     /// Number of calls waiting for a connection from the pool.
     pub waiting: u64,
 }
 
 impl Edge {
+    /// Returns whether a service is the caller or the callee.
+    pub const fn touches(&self, service: usize) -> bool {
+        self.caller == service || self.callee == service
+    }
+
     pub fn is_failing(&self) -> bool {
         self.calls.counts.is_failing()
     }
@@ -99,48 +163,30 @@ pub(super) struct Service {
 }
 
 impl Service {
-    fn read(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> Service {
-        let (part, session) = (&flow.layout.parts[index], summary.moment.session);
-        let out = out_of_rotation(session, summary.moment.scene, flow, index);
-        let instance = |address: Address| {
-            let node =
-                summary.moment.scene.nodes.get(address.index()).filter(|_| address.is_node());
-            let status = match (node.map(|node| node.life), flow.instance(address).phase) {
-                (Some(ProcessState::Down), _) => InstanceStatus::Crashed,
-                (_, Phase::Standby) => InstanceStatus::Standby,
-                (Some(ProcessState::Paused), _) => InstanceStatus::Paused,
-                (_, Phase::Starting) => InstanceStatus::Starting,
-                _ if out.contains(&address) => InstanceStatus::Unhealthy,
-                _ => InstanceStatus::Ready,
-            };
-            // Show zero utilisation for a crashed or standby instance, which would otherwise report
-            // the figures from when it last ran.
-            let is_idle = matches!(status, InstanceStatus::Crashed | InstanceStatus::Standby);
-            let utilisation = session.pressure(address).filter(|_| !is_idle).unwrap_or_default();
-            Instance { address, status, utilisation }
-        };
-        let is_here = |(fault, stage): &&(Fault, FaultStatus)| {
-            let targets = session.targets_of(fault.id).unwrap_or_default();
-            *stage != FaultStatus::Healed && part.copies().any(|address| targets.contains(&address))
-        };
-        let fault = summary.moment.faults.iter().rfind(is_here);
-        let own = flow.requests.get(&index).cloned().unwrap_or_default();
-        let instance_states = || part.copies().map(|address| flow.instance(address));
+    /// Reads a service, without the calls that other services make to it.
+    fn read(run: &RunView<'_>, flow: &Flow, index: usize) -> Service {
+        let service = &flow.layout.parts[index];
+        let addresses: Vec<Address> = service.copies().collect();
+        let unhealthy = out_of_rotation(run.session, run.scene, flow, index);
+        let instances = addresses
+            .iter()
+            .map(|&address| Instance::read(run, flow, address, &unhealthy))
+            .collect();
+
+        let tracked = || addresses.iter().map(|&address| flow.instance(address));
+        let is_message_queue = service.spec.message_queue.is_some();
+        let requests = flow.requests.get(&index).cloned().unwrap_or_default();
         Service {
-            name: part.name.clone(),
-            instances: part.copies().map(instance).collect(),
-            is_traffic_source: part.is_outside(),
-            has_health_check: !part.spec.check.is_absent(),
-            rate: own.per_second(own.counts.sent),
-            stalled: own.stalled,
-            counts: own.counts,
-            restarts: instance_states().map(|process_state| process_state.restarts).sum(),
-            backlog: part
-                .spec
-                .message_queue
-                .as_ref()
-                .map(|_| instance_states().map(|it| it.backlog).sum()),
-            fault: fault.map(|(fault, _)| fault_descriptions::mark(&fault.spec)),
+            name: service.name.clone(),
+            instances,
+            is_traffic_source: service.is_outside(),
+            has_health_check: !service.spec.check.is_absent(),
+            rate: requests.per_second(requests.counts.sent),
+            stalled: requests.stalled,
+            counts: requests.counts,
+            restarts: tracked().map(|instance| instance.restarts).sum(),
+            backlog: is_message_queue.then(|| tracked().map(|instance| instance.backlog).sum()),
+            fault: newest_fault_label(run, &addresses),
             is_root_cause: false,
         }
     }
@@ -166,36 +212,42 @@ impl Service {
     /// Returns whether the service is failing requests, is saturated, or has an unhealthy or
     /// stopped instance.
     pub fn is_impaired(&self) -> bool {
-        let lost = [InstanceStatus::Unhealthy, InstanceStatus::Crashed, InstanceStatus::Paused];
+        let unavailable =
+            [InstanceStatus::Unhealthy, InstanceStatus::Crashed, InstanceStatus::Paused];
         self.is_failing()
             || self.is_down()
-            || lost.into_iter().any(|status| self.count(status) > 0)
+            || unavailable.into_iter().any(|status| self.count(status) > 0)
             || self.is_saturated()
     }
 
-    /// Returns whether at least 90% of the workers are busy and the queue is full or holds at least
-    /// 10 requests, which is more than a random burst would cause.
+    /// Returns whether at least 90% of the workers are busy, and the queue is full or long.
     pub fn is_saturated(&self) -> bool {
-        let ((busy, workers), (queued, capacity)) =
-            (self.workers(), self.total_usage(|it| it.queue));
-        workers > 0 && busy * 10 >= workers * 9 && queued >= capacity.min(10)
+        let workers = self.workers();
+        let queue = self.queue();
+        let is_busy = workers.capacity > 0 && workers.used * 10 >= workers.capacity * 9;
+        is_busy && queue.used >= queue.capacity.min(LONG_QUEUE)
     }
 
     fn is_impaired_or_faulty(&self) -> bool {
         self.is_impaired() || self.fault.is_some()
     }
 
-    /// Returns the number of busy workers and the total.
-    pub fn workers(&self) -> (u64, u64) {
-        self.total_usage(|utilisation| utilisation.workers)
+    pub fn workers(&self) -> Usage {
+        Usage::total(self.instances.iter().map(|instance| instance.utilisation.workers))
     }
 
-    /// Sums one resource's (used, capacity) pair over the service's instances. `of` selects the
-    /// resource, such as workers.
-    pub fn total_usage(&self, of: impl Fn(&Utilisation) -> (u64, u64)) -> (u64, u64) {
-        let each = self.instances.iter().map(|instance| of(&instance.utilisation));
-        each.fold((0, 0), |(used, all), (more, of)| (used + more, all + of))
+    pub fn queue(&self) -> Usage {
+        Usage::total(self.instances.iter().map(|instance| instance.utilisation.queue))
     }
+}
+
+/// Returns the short label of the newest unhealed fault on any of these instances.
+fn newest_fault_label(run: &RunView<'_>, instances: &[Address]) -> Option<&'static str> {
+    let (fault, _) = run.faults.iter().rfind(|(fault, status)| {
+        let targets = run.session.targets_of(fault.id).unwrap_or_default();
+        *status != FaultStatus::Healed && instances.iter().any(|address| targets.contains(address))
+    })?;
+    Some(fault_descriptions::mark(&fault.spec))
 }
 
 /// The state of a whole service graph.
@@ -208,43 +260,74 @@ pub(super) struct GraphState {
 
 impl GraphState {
     pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
-        let parts = &flow.layout.parts;
-        let mut services: Vec<Service> =
-            (0..parts.len()).map(|index| Service::read(summary, flow, index)).collect();
-        let mut edges = Vec::new();
-        for (caller, part) in parts.iter().enumerate() {
-            for (need, &callee) in part.needs.iter().enumerate() {
-                let pool = |it: &Utilisation| it.pools.get(need).cloned().unwrap_or_default();
-                let edge = Edge {
-                    caller,
-                    callee,
-                    calls: flow.calls[&(caller, callee)].clone(),
-                    pool: services[caller].total_usage(|it| pool(it).taken),
-                    waiting: services[caller].total_usage(|it| (pool(it).waiting, 0)).0,
-                };
-                let service = &mut services[callee];
-                service.counts.add(&edge.callee_counts());
-                service.rate += edge.calls.per_second(edge.calls.counts.sent);
-                service.stalled += edge.calls.stalled;
-                edges.push(edge);
+        let count = flow.layout.parts.len();
+        let services = (0..count).map(|index| Service::read(summary.moment, flow, index)).collect();
+        let mut state = GraphState { services, edges: Vec::new() };
+
+        for (caller, service) in flow.layout.parts.iter().enumerate() {
+            // An instance has one connection pool for each dependency, in the same order.
+            for (pool_index, &callee) in service.needs.iter().enumerate() {
+                state.add_edge(flow, caller, callee, pool_index);
             }
         }
-        for (index, part) in parts.iter().enumerate() {
-            let is_below = |other: &usize| *other != index && part.reaches[*other];
-            let is_explained =
-                (0..parts.len()).filter(is_below).any(|it| services[it].is_impaired_or_faulty())
-                    || edges.iter().any(|edge| edge.caller == index && edge.is_failing());
-            let leads_here =
-                |edge: &&Edge| edge.callee == index || parts[edge.callee].reaches[index];
-            let harms_callers =
-                edges.iter().filter(leads_here).any(|edge| edge.is_degraded(&services));
-            let service = &mut services[index];
-            service.is_root_cause = match service.fault {
-                _ if service.is_traffic_source => false,
-                Some(_) => service.is_impaired() || harms_callers,
-                None => service.is_impaired() && !is_explained,
-            };
+        for index in 0..count {
+            state.services[index].is_root_cause = state.is_root_cause(flow, index);
         }
-        GraphState { services, edges }
+        state
     }
+
+    /// Adds an edge, and counts its calls as requests that the callee has received.
+    fn add_edge(&mut self, flow: &Flow, caller: usize, callee: usize, pool_index: usize) {
+        let instances = self.services[caller].instances.iter();
+        let pools = instances.filter_map(|instance| instance.utilisation.pools.get(pool_index));
+        let edge = Edge {
+            caller,
+            callee,
+            calls: flow.calls[&(caller, callee)].clone(),
+            pool: Usage::total(pools.clone().map(|pool| pool.taken)),
+            waiting: pools.map(|pool| pool.waiting).sum(),
+        };
+
+        let service = &mut self.services[callee];
+        service.counts.add(&edge.callee_counts());
+        service.rate += edge.calls.per_second(edge.calls.counts.sent);
+        service.stalled += edge.calls.stalled;
+        self.edges.push(edge);
+    }
+
+    /// A service with a fault is a root cause if the fault does any harm. One without a fault is a
+    /// root cause if it is impaired and no dependency explains that.
+    fn is_root_cause(&self, flow: &Flow, index: usize) -> bool {
+        let service = &self.services[index];
+        if service.is_traffic_source {
+            false
+        } else if service.fault.is_some() {
+            service.is_impaired() || self.harms_callers(flow, index)
+        } else {
+            service.is_impaired() && !self.has_failing_dependency(flow, index)
+        }
+    }
+
+    /// Returns whether calls are degraded on any edge that leads to a service, directly or
+    /// indirectly.
+    fn harms_callers(&self, flow: &Flow, service: usize) -> bool {
+        self.edges
+            .iter()
+            .filter(|edge| edge.callee == service || depends_on(flow, edge.callee, service))
+            .any(|edge| edge.is_degraded(&self.services))
+    }
+
+    /// Returns whether a service's own calls fail, or a direct or indirect dependency is impaired
+    /// or faulty.
+    fn has_failing_dependency(&self, flow: &Flow, service: usize) -> bool {
+        let mut dependencies = (0..self.services.len())
+            .filter(|&other| other != service && depends_on(flow, service, other));
+        dependencies.any(|dependency| self.services[dependency].is_impaired_or_faulty())
+            || self.edges.iter().any(|edge| edge.caller == service && edge.is_failing())
+    }
+}
+
+/// Returns whether one service calls another, directly or indirectly.
+fn depends_on(flow: &Flow, caller: usize, callee: usize) -> bool {
+    flow.layout.parts[caller].reaches[callee]
 }

@@ -1,9 +1,21 @@
 //! Draws one service: its error rate, instances, health check status and utilisation.
+//!
+//! `Node::size` tells the layout how much room a `Shape` needs, and `Node::draw` fills it. A box
+//! has these parts, and loses lines from the bottom if it is too low:
+//!
+//! ```text
+//! ┌api─────────■■□┐   name, and a square for each instance
+//! │0% errors      │   status
+//! │1 unhealthy    │   unavailable instances, or else the health check
+//! │busy 3/24      │   workers
+//! │120 req/s      │   request rate, or the queue if it is not empty
+//! └───────────────┘   a fault is named in the bottom border
+//! ```
 
 use ratatui::layout::{Margin, Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
-use super::service_and_edge_health::{Instance, InstanceStatus, Service};
+use super::service_and_edge_health::{Instance, InstanceStatus, Service, Usage};
 use crate::english;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::styled_row::first_fit;
@@ -13,7 +25,9 @@ use crate::tui::widgets::theme::StyleRole;
 const SQUARES_MAX: usize = 6;
 /// Width, in columns, that fits the shortest form of any service's status text.
 const STATUS_WIDTH: u16 = 6;
-const BOX_WIDTH: u16 = 12;
+const BOX_MIN_WIDTH: u16 = 12;
+/// The height of a box with its borders and its usual four lines.
+const BOX_USUAL_HEIGHT: u16 = 6;
 
 /// How a service is drawn, from a full box down to only its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,8 +42,28 @@ pub(super) enum Shape {
     Name,
 }
 
-/// One line of a service's box: its style, and alternative texts from longest to shortest.
-type Line = (StyleRole, Vec<String>);
+impl Shape {
+    /// Returns the minimum number of blank rows between two services of this shape.
+    pub const fn spacing(self) -> u16 {
+        match self {
+            Shape::TwoLines => 1,
+            Shape::Box(_) | Shape::Line | Shape::Name => 0,
+        }
+    }
+}
+
+/// One line of text about a service or an edge.
+pub(super) struct Line {
+    pub style: StyleRole,
+    /// Alternative texts, from longest to shortest.
+    pub wordings: Vec<String>,
+}
+
+impl Line {
+    pub const fn new(style: StyleRole, wordings: Vec<String>) -> Line {
+        Line { style, wordings }
+    }
+}
 
 impl InstanceStatus {
     const fn square(self) -> (StyleRole, &'static str) {
@@ -80,12 +114,19 @@ impl Node<'_> {
         format!("{mark}{}{hidden}", self.service.name)
     }
 
+    /// Returns the blank columns before the title, which leave room for the selection mark.
+    const fn indent(&self) -> u16 {
+        if self.is_selected { 0 } else { 1 }
+    }
+
     /// Returns the minimum size needed to draw the service. The size does not depend on its status
     /// or the selection, so that the layout stays stable.
     pub fn size(&self) -> Size {
-        let name = self.title().width() as u16 + u16::from(!self.is_selected);
+        let name = self.indent() + self.title().width() as u16;
+        // A box adds its two corners to the name. `TwoLines` indents the status by one column.
+        // `Line` adds two blanks before the status and one after it. `Name` adds room for ` ✗`.
         match self.shape {
-            Shape::Box(height) => Size::new((name + 2).max(BOX_WIDTH), height),
+            Shape::Box(height) => Size::new((name + 2).max(BOX_MIN_WIDTH), height),
             Shape::TwoLines => Size::new(name.max(1 + STATUS_WIDTH), 2),
             Shape::Line => Size::new(name + 3 + STATUS_WIDTH, 1),
             Shape::Name => Size::new(name + 2, 1),
@@ -93,175 +134,238 @@ impl Node<'_> {
     }
 
     /// Draws the service, and returns the column after the text in its top row.
-    pub fn draw(&self, at: Rect, canvas: &mut Canvas<'_>) -> u16 {
+    pub fn draw(&self, area: Rect, canvas: &mut Canvas<'_>) -> u16 {
         let service = self.service;
-        let style = if self.is_selected { StyleRole::Accent } else { StyleRole::Title };
+        let title_style = if self.is_selected { StyleRole::Accent } else { StyleRole::Title };
         if let Shape::Box(_) = self.shape {
-            draw_box(service, at, canvas);
-            let x = canvas.put(at.x + 1, at.y, &self.title(), style);
-            draw_squares(service, Rect { x, width: at.right() - 1 - x, ..at }, canvas);
-            return at.right();
+            draw_box(service, area, canvas);
+            let title_end = canvas.put(area.x + 1, area.y, &self.title(), title_style);
+            let after_title = Rect { x: title_end, width: area.right() - 1 - title_end, ..area };
+            draw_instances(service, after_title, canvas);
+            return area.right();
         }
-        let x = canvas.put(at.x + u16::from(!self.is_selected), at.y, &self.title(), style) + 1;
-        let (style, wordings) = status(service);
-        let text = |width: u16| first_fit(&wordings, width.into());
+
+        let title_end = canvas.put(area.x + self.indent(), area.y, &self.title(), title_style);
+        let Line { style, wordings } = status(service);
         match self.shape {
-            Shape::TwoLines => _ = canvas.put(at.x + 1, at.y + 1, &text(at.width - 1), style),
-            Shape::Line => {
-                return canvas.put(at.right() - STATUS_WIDTH - 1, at.y, &text(STATUS_WIDTH), style);
+            Shape::TwoLines => {
+                let text = first_fit(&wordings, usize::from(area.width - 1));
+                canvas.put(area.x + 1, area.y + 1, &text, style);
+                title_end
             }
-            _ if service.is_impaired() => return canvas.put(x, at.y, "✗", style),
-            _ => {}
+            Shape::Line => {
+                let text = first_fit(&wordings, STATUS_WIDTH.into());
+                canvas.put(area.right() - STATUS_WIDTH - 1, area.y, &text, style)
+            }
+            Shape::Name if service.is_impaired() => canvas.put(title_end + 1, area.y, "✗", style),
+            Shape::Name | Shape::Box(_) => title_end,
         }
-        x - 1
     }
 }
 
-fn draw_box(service: &Service, at: Rect, canvas: &mut Canvas<'_>) {
-    let (border, style) = match () {
-        () if service.is_down() => (BorderStyle::Dashed, StyleRole::Active),
-        () if service.is_root_cause && service.is_failing() => {
-            (BorderStyle::Thick, StyleRole::Failure)
-        }
-        () if service.is_root_cause => (BorderStyle::Thick, StyleRole::Error),
-        () if service.is_traffic_source => (BorderStyle::Round, StyleRole::Border),
-        () => (BorderStyle::Plain, StyleRole::Border),
+/// Draws the border, the lines inside it, and the service's fault in the bottom border.
+fn draw_box(service: &Service, area: Rect, canvas: &mut Canvas<'_>) {
+    // The border is dashed for a service that is down, thick for a root cause, and round for a
+    // traffic source.
+    let (border, style) = if service.is_down() {
+        (BorderStyle::Dashed, StyleRole::Active)
+    } else if service.is_root_cause {
+        (
+            BorderStyle::Thick,
+            if service.is_failing() { StyleRole::Failure } else { StyleRole::Error },
+        )
+    } else if service.is_traffic_source {
+        (BorderStyle::Round, StyleRole::Border)
+    } else {
+        (BorderStyle::Plain, StyleRole::Border)
     };
-    canvas.draw_box(at, border, style);
-    let inside = at.inner(Margin::new(1, 1));
-    for (row, (style, wordings)) in inside.rows().zip(lines(service)) {
-        canvas.put_first_fit(row, &wordings, style);
+    canvas.draw_box(area, border, style);
+
+    let inside = area.inner(Margin::new(1, 1));
+    for (row, line) in inside.rows().zip(lines(service)) {
+        canvas.put_first_fit(row, &line.wordings, line.style);
     }
+
     if let Some(fault) = service.fault {
         let label = first_fit([&format!(" {fault} "), fault, " fault "], inside.width.into());
-        canvas.put(
-            inside.right() - label.width() as u16,
-            inside.bottom(),
-            &label,
-            StyleRole::Active,
-        );
+        let x = inside.right() - label.width() as u16;
+        canvas.put(x, inside.bottom(), &label, StyleRole::Active);
     }
 }
 
-/// Draws a square for each instance, or a count if there are too many, at the right of `at`.
-fn draw_squares(service: &Service, at: Rect, canvas: &mut Canvas<'_>) {
-    let (ready, all) = (service.count(InstanceStatus::Ready), service.instances.len());
-    let count = format!("{ready}/{}", service.desired_instances());
-    if all > 1 && all <= SQUARES_MAX && all < at.width.into() {
-        for (x, instance) in (at.right() - all as u16..).zip(&service.instances) {
+/// Draws a square for each of several instances, or a count if there are too many, at the top right
+/// of `area`.
+fn draw_instances(service: &Service, area: Rect, canvas: &mut Canvas<'_>) {
+    let total = service.instances.len();
+    if total <= 1 {
+        return;
+    }
+    if total <= SQUARES_MAX && total < area.width.into() {
+        for (x, instance) in (area.right() - total as u16..).zip(&service.instances) {
             let (style, square) = instance.status.square();
-            canvas.put(x, at.y, square, style);
+            canvas.put(x, area.y, square, style);
         }
-    } else if all > 1 && count.len() < at.width.into() {
-        let style = if ready == service.desired_instances() {
-            StyleRole::Healthy
-        } else {
-            StyleRole::Error
-        };
-        canvas.put(at.right() - count.len() as u16, at.y, &count, style);
+        return;
+    }
+
+    let ready = service.count(InstanceStatus::Ready);
+    let desired = service.desired_instances();
+    let text = format!("{ready}/{desired}");
+    if text.len() < area.width.into() {
+        let style = if ready == desired { StyleRole::Healthy } else { StyleRole::Error };
+        canvas.put(area.right() - text.len() as u16, area.y, &text, style);
     }
 }
 
 /// Returns the height of a box with every line that the service can have.
 pub(super) fn full_height(service: &Service) -> u16 {
-    let instances = Some(service.instances.len()).filter(|count| (2..=SQUARES_MAX).contains(count));
-    6 + instances.unwrap_or(0) as u16
+    let instance_lines = if lists_instances(service) { service.instances.len() } else { 0 };
+    BOX_USUAL_HEIGHT + instance_lines as u16
+}
+
+/// Returns whether a service's box has a line for each instance.
+fn lists_instances(service: &Service) -> bool {
+    (2..=SQUARES_MAX).contains(&service.instances.len())
+}
+
+/// Lists the statuses in `NOT_READY` that any of a service's instances has.
+fn outages(service: &Service) -> impl Iterator<Item = InstanceStatus> {
+    NOT_READY.into_iter().filter(|status| service.count(*status) > 0)
 }
 
 /// Returns the main status line of a service, such as its error rate. The shortest alternative text
-/// fits in `STATUS_WIDTH` columns.
+/// fits in `STATUS_WIDTH` columns. It shows the first of these that applies: a total outage,
+/// failing requests, stalled calls, a message queue's backlog, a low error rate, and whether there
+/// is any traffic.
 fn status(service: &Service) -> Line {
-    let lost = NOT_READY.into_iter().find(|status| service.count(*status) > 0);
-    let failed = service.counts.failed_percent().map(percent);
-    let is_blamed = service.is_root_cause || service.is_traffic_source;
-    match (lost.filter(|_| service.is_down()), failed, service.backlog) {
-        (Some(lost), ..) => {
-            let word = lost.label();
-            (StyleRole::Failure, vec![format!("✗ {word}"), word.to_owned(), "✗ down".to_owned()])
+    let worst_outage = outages(service).next();
+    if let Some(outage) = worst_outage
+        && service.is_down()
+    {
+        let label = outage.label();
+        let wordings = vec![format!("✗ {label}"), label.to_owned(), "✗ down".to_owned()];
+        return Line::new(StyleRole::Failure, wordings);
+    }
+
+    let error_rate = service.counts.failed_percent().map(percent);
+    if let Some(rate) = &error_rate
+        && service.is_failing()
+    {
+        // Highlight failures only where they start and where users see them, and not in every
+        // service between.
+        let is_prominent = service.is_root_cause || service.is_traffic_source;
+        let style = if is_prominent { StyleRole::Failure } else { StyleRole::Text };
+        return Line::new(
+            style,
+            vec![format!("✗{rate} errors"), format!("✗{rate} err"), format!("✗{rate}")],
+        );
+    }
+
+    // More calls are stalled than have recently succeeded.
+    if service.stalled > service.counts.succeeded as usize {
+        Line::new(StyleRole::Text, vec![format!("{} waiting", service.stalled), "slow".to_owned()])
+    } else if let Some(backlog) = service.backlog {
+        Line::new(StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()])
+    } else if let Some(rate) = error_rate {
+        let mut wordings = Vec::new();
+        // If some instances are unavailable, say how many after the error rate. Do so even if the
+        // error rate is 0%.
+        if let Some(outage) = worst_outage {
+            let unavailable = format!("{} {}", service.count(outage), outage.label());
+            wordings.push(format!("{rate} errors, {unavailable}"));
+            wordings.push(format!("{rate} err, {unavailable}"));
         }
-        (_, Some(bad), _) if service.is_failing() => (
-            if is_blamed { StyleRole::Failure } else { StyleRole::Text },
-            vec![format!("✗{bad} errors"), format!("✗{bad} err"), format!("✗{bad}")],
-        ),
-        _ if service.stalled > service.counts.succeeded as usize => {
-            (StyleRole::Text, vec![format!("{} waiting", service.stalled), "slow".to_owned()])
-        }
-        (.., Some(backlog)) => {
-            (StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()])
-        }
-        (_, Some(bad), _) => {
-            // If some instances are unavailable, say how many after the error rate. Do so even if
-            // the error rate is 0%.
-            let with_lost = lost.into_iter().flat_map(|lost| {
-                let lost = format!("{} {}", service.count(lost), lost.label());
-                [format!("{bad} errors, {lost}"), format!("{bad} err, {lost}")]
-            });
-            let plain = [format!("{bad} errors"), format!("{bad} err"), bad.clone()];
-            (StyleRole::Text, with_lost.chain(plain).collect())
-        }
-        _ if service.rate > 0.0 => (StyleRole::Muted, vec!["working".into(), "busy".into()]),
-        _ => (StyleRole::Muted, vec!["no requests".to_owned(), "idle".to_owned()]),
+        wordings.extend([format!("{rate} errors"), format!("{rate} err"), rate]);
+        Line::new(StyleRole::Text, wordings)
+    } else if service.rate > 0.0 {
+        Line::new(StyleRole::Muted, vec!["working".to_owned(), "busy".to_owned()])
+    } else {
+        Line::new(StyleRole::Muted, vec!["no requests".to_owned(), "idle".to_owned()])
     }
 }
 
 /// Returns the text lines inside a service's box, most important first.
 fn lines(service: &Service) -> Vec<Line> {
-    let rate = rate(service.rate);
-    let rate = (StyleRole::Muted, vec![format!("{rate} req/s"), format!("{rate}/s")]);
     let mut lines = vec![status(service)];
     if service.is_traffic_source {
-        lines.push(rate);
+        lines.push(rate_line(service.rate));
         return lines;
     }
-    let mut lost = NOT_READY.into_iter().filter(|status| service.count(*status) > 0).peekable();
-    if lost.peek().is_none() && service.restarts == 0 {
-        let wordings = if service.has_health_check {
-            ["check passes", "check ok"]
-        } else {
-            ["no health check", "no check"]
-        };
-        lines.push((StyleRole::Muted, wordings.map(str::to_owned).into()));
+
+    if outages(service).next().is_none() && service.restarts == 0 {
+        lines.push(health_check_line(service));
     }
-    let count = |status: InstanceStatus| {
-        let (count, (style, square)) = (service.count(status), status.square());
-        (style, vec![format!("{count} {}", status.label()), format!("{count} {square}")])
-    };
-    lines.extend(
-        lost.filter(|it| !service.is_down() || service.count(*it) < service.desired_instances())
-            .map(count),
-    );
+    for outage in outages(service) {
+        // If the whole service is down for one reason, the status line already says so.
+        let is_total = service.is_down() && service.count(outage) >= service.desired_instances();
+        if !is_total {
+            lines.push(count_line(service, outage));
+        }
+    }
     if service.restarts > 0 {
-        lines.push((StyleRole::Error, vec![english::count(service.restarts, "restart")]));
+        lines.push(Line::new(StyleRole::Error, vec![english::count(service.restarts, "restart")]));
     }
-    let style = if service.is_saturated() { StyleRole::Error } else { StyleRole::Muted };
-    let usage = |word: &str, (used, of): (u64, u64)| {
-        (style, vec![format!("{word} {used}/{of}"), format!("{word} {used}")])
-    };
-    let queue = service.total_usage(|utilisation| utilisation.queue);
-    lines.extend((!service.is_down()).then(|| usage("busy", service.workers())));
-    lines.push(if queue.0 > 0 { usage("queue", queue) } else { rate });
-    if (2..=SQUARES_MAX).contains(&service.instances.len()) {
-        lines.extend(service.instances.iter().zip(1..).map(instance_line));
+
+    let usage_style = if service.is_saturated() { StyleRole::Error } else { StyleRole::Muted };
+    if !service.is_down() {
+        lines.push(usage_line("busy", service.workers(), usage_style));
+    }
+    let queue = service.queue();
+    if queue.used > 0 {
+        lines.push(usage_line("queue", queue, usage_style));
+    } else {
+        lines.push(rate_line(service.rate));
+    }
+
+    if lists_instances(service) {
+        let numbered = service.instances.iter().zip(1..);
+        lines.extend(numbered.map(|(instance, number)| instance_line(instance, number)));
     } else if service.count(InstanceStatus::Standby) > 0 {
-        lines.push(count(InstanceStatus::Standby));
+        lines.push(count_line(service, InstanceStatus::Standby));
     }
     lines
 }
 
+fn health_check_line(service: &Service) -> Line {
+    let wordings = if service.has_health_check {
+        ["check passes", "check ok"]
+    } else {
+        ["no health check", "no check"]
+    };
+    Line::new(StyleRole::Muted, wordings.map(str::to_owned).into())
+}
+
+/// Counts the instances that have a status: `2 down`.
+fn count_line(service: &Service, status: InstanceStatus) -> Line {
+    let count = service.count(status);
+    let (style, square) = status.square();
+    Line::new(style, vec![format!("{count} {}", status.label()), format!("{count} {square}")])
+}
+
+fn usage_line(label: &str, Usage { used, capacity }: Usage, style: StyleRole) -> Line {
+    Line::new(style, vec![format!("{label} {used}/{capacity}"), format!("{label} {used}")])
+}
+
 /// Describes one of several instances: `■2 busy 24, 14 queued`.
-fn instance_line((instance, number): (&Instance, usize)) -> Line {
-    let name = format!("{}{number}", instance.status.square().1);
+fn instance_line(instance: &Instance, number: usize) -> Line {
+    let (style, square) = instance.status.square();
+    let name = format!("{square}{number}");
     if instance.status != InstanceStatus::Ready {
-        return (
-            instance.status.square().0,
-            vec![format!("{name} {}", instance.status.label()), name],
-        );
+        return Line::new(style, vec![format!("{name} {}", instance.status.label()), name]);
     }
-    let used = &instance.utilisation;
-    let waiting = used.queue.0 + used.pools.iter().map(|pool| pool.waiting).sum::<u64>();
-    let busy = format!("{name} busy {}", used.workers.0);
-    let queued = (waiting > 0).then(|| format!("{busy}, {waiting} queued"));
-    (StyleRole::Muted, queued.into_iter().chain([busy, name]).collect())
+
+    let (busy_workers, _) = instance.utilisation.workers;
+    let (in_queue, _) = instance.utilisation.queue;
+    let in_pools: u64 = instance.utilisation.pools.iter().map(|pool| pool.waiting).sum();
+    let queued = in_queue + in_pools;
+
+    let busy = format!("{name} busy {busy_workers}");
+    let wordings = if queued > 0 {
+        vec![format!("{busy}, {queued} queued"), busy, name]
+    } else {
+        vec![busy, name]
+    };
+    Line::new(StyleRole::Muted, wordings)
 }
 
 /// Formats a percentage without decimals. Values strictly between 0 and 100 never round to `0%` or
@@ -271,7 +375,13 @@ pub(super) fn percent(value: f64) -> String {
     format!("{value:.0}%")
 }
 
-/// Formats a rate per second, with one decimal place for nonzero values below 10.
-pub(super) fn rate(number: f64) -> String {
-    if number >= 9.95 || number == 0.0 { format!("{number:.0}") } else { format!("{number:.1}") }
+/// Shows a request rate, with one decimal place for nonzero values below 10.
+pub(super) fn rate_line(per_second: f64) -> Line {
+    // From 9.95 on, one decimal place would round to `10.0`.
+    let rate = if per_second >= 9.95 || per_second == 0.0 {
+        format!("{per_second:.0}")
+    } else {
+        format!("{per_second:.1}")
+    };
+    Line::new(StyleRole::Muted, vec![format!("{rate} req/s"), format!("{rate}/s")])
 }

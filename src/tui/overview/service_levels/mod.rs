@@ -2,16 +2,21 @@
 //! fault, the time to recover, the SLO, and a chart over time.
 //!
 //! The figures come from the same measurement as those of `faultlab run`.
+//!
+//! `draw` draws the full panel: the table, the SLOs beneath it, and the chart beneath them or, on a
+//! wide screen, beside them. `draw_summary` draws a one-row form. A *group* is the requests of one
+//! kind.
 
 mod chart;
 mod table;
 
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::RowAllocator;
 use crate::lab::assessment::Levels;
-use crate::lab::service_levels::{Stats, Status};
+use crate::lab::service_levels::{GroupServiceLevel, Stats, Status};
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::format_rounded;
 use crate::sim::Span;
@@ -21,6 +26,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum height of the service level chart, in rows.
 const CHART_HEIGHT_MIN: u16 = 3;
+/// Preferred height of the chart when it is below the table.
 const CHART_ROWS: u16 = 5;
 /// Minimum panel width for drawing the chart beside the table instead of below it.
 const SIDE_BY_SIDE_MIN_WIDTH: u16 = 170;
@@ -28,11 +34,22 @@ const SIDE_BY_SIDE_MIN_WIDTH: u16 = 170;
 /// Returns the preferred height of the service level panel: the table, the SLO status and the
 /// chart.
 pub(super) fn height(levels: &Levels, width: u16) -> u16 {
-    let text = table::height(levels) + u16::from(!levels.judgements.is_empty());
-    if width >= SIDE_BY_SIDE_MIN_WIDTH { text.max(2 * CHART_ROWS - 1) } else { text + CHART_ROWS }
+    let text_rows = table::height(levels) + slo_rows_min(levels);
+    if width >= SIDE_BY_SIDE_MIN_WIDTH {
+        // Beside the text, the chart is nearly twice as tall. Its two plots share one axis row.
+        text_rows.max(2 * CHART_ROWS - 1)
+    } else {
+        text_rows + CHART_ROWS
+    }
 }
 
-/// Draws the service level panel: the table, the status of each SLO and the chart.
+/// Returns the least number of rows for the SLOs: one for their overall status, if there are any.
+fn slo_rows_min(levels: &Levels) -> u16 {
+    u16::from(!levels.objective_results.is_empty())
+}
+
+/// Draws the service level panel: the table, the status of each SLO and the chart. `until` is the
+/// length of the run, to which the chart is scaled.
 pub(super) fn draw(
     levels: &Levels,
     until: Span,
@@ -41,50 +58,86 @@ pub(super) fn draw(
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut rows = RowAllocator { remaining: area };
-    let is_beside =
+    // A wide panel puts the chart beside the text, unless the panel is taller than that layout
+    // needs.
+    let is_chart_beside =
         area.width >= SIDE_BY_SIDE_MIN_WIDTH && area.height <= height(levels, area.width);
-    let (chart_min, slo_min) =
-        (if is_beside { 0 } else { CHART_HEIGHT_MIN }, levels.judgements.len().min(1));
-    if is_beside {
-        rows.remaining.width = area.width * 11 / 20;
+    let chart_area = if is_chart_beside {
+        // The text takes 55% of the width. The chart starts two columns after it.
+        let text_area = Rect { width: area.width * 11 / 20, ..area };
+        let below_table = draw_table(levels, text_area, 0, &mut canvas);
+        draw_slos(levels, below_table, 0, &mut canvas);
+        let x = text_area.right() + 2;
+        Rect { x, width: area.right() - x, ..area }
+    } else {
+        let below_table = draw_table(levels, area, CHART_HEIGHT_MIN, &mut canvas);
+        let below_slos = draw_slos(levels, below_table, CHART_ROWS, &mut canvas);
+        let mut rows = RowAllocator { remaining: below_slos };
+        if below_slos.height > CHART_ROWS {
+            // Leave a blank row above the chart.
+            rows.top(1);
+        }
+        rows.remaining
+    };
+    if chart_area.height >= CHART_HEIGHT_MIN {
+        chart::draw(&levels.measured, until, chart_area, &mut canvas);
     }
-    let room = area.height.saturating_sub(chart_min + slo_min as u16);
-    table::draw(levels, rows.top(table::height(levels).min(room)), &mut canvas);
-    let spare = rows.remaining.height.saturating_sub(if is_beside { 0 } else { CHART_ROWS });
-    if levels.judgements.len() <= spare.into() {
-        for judgement in &levels.judgements {
-            let (style, word) = match judgement.status {
+}
+
+/// Draws as much of the table as leaves room for the SLOs and `chart_rows`. Returns the area below
+/// it.
+fn draw_table(levels: &Levels, area: Rect, chart_rows: u16, canvas: &mut Canvas<'_>) -> Rect {
+    let available = area.height.saturating_sub(chart_rows + slo_rows_min(levels));
+    let mut rows = RowAllocator { remaining: area };
+    table::draw(levels, rows.top(table::height(levels).min(available)), canvas);
+    rows.remaining
+}
+
+/// Draws one row for each SLO if that leaves `chart_rows` free, or else their overall status.
+/// Returns the area below them.
+fn draw_slos(levels: &Levels, area: Rect, chart_rows: u16, canvas: &mut Canvas<'_>) -> Rect {
+    let mut rows = RowAllocator { remaining: area };
+    let results = &levels.objective_results;
+    if results.len() <= area.height.saturating_sub(chart_rows).into() {
+        for result in results {
+            let (style, status) = match result.status {
                 Status::Met => (StyleRole::Healthy, "✓ met"),
                 Status::TooFewRequests => (StyleRole::Muted, "· open"),
                 Status::Missed => (StyleRole::Failure, "✗ missed"),
             };
-            let line = format!("{word}: {}", text::describe_objective(judgement));
+            let line = format!("{status}: {}", text::describe_objective(result));
             canvas.line(rows.top(1), &[(style, line)]);
         }
-    } else if let Some((style, wordings)) = slo_status(levels) {
-        canvas.put_first_fit(rows.top(1), &wordings, style);
+    } else if let Some(SloStatus { style, long, short }) = SloStatus::of(levels) {
+        canvas.put_first_fit(rows.top(1), &[long, short.to_owned()], style);
     }
-    if is_beside {
-        let x = rows.remaining.right() + 2;
-        rows.remaining = Rect { x, width: area.right() - x, ..area };
-    }
-    rows.top(u16::from(rows.remaining.height > CHART_ROWS && !is_beside));
-    if rows.remaining.height >= CHART_HEIGHT_MIN {
-        chart::draw(&levels.measured, until, rows.remaining, &mut canvas);
-    }
+    rows.remaining
 }
 
-/// Returns the style and text of the overall SLO status, with alternative texts longest first.
-/// Returns `None` if the scenario has no SLO.
-fn slo_status(levels: &Levels) -> Option<(StyleRole, Vec<String>)> {
-    let worst = levels.judgements.iter().rev().max_by_key(|judgement| judgement.status)?;
-    let (style, short) = match worst.status {
-        Status::Met => return Some((StyleRole::Healthy, vec!["✓ SLO met".to_owned()])),
-        Status::TooFewRequests => (StyleRole::Muted, "SLO not judged yet"),
-        Status::Missed => (StyleRole::Failure, "✗ SLO missed"),
-    };
-    Some((style, vec![format!("{short}: {}", text::describe_objective(worst)), short.to_owned()]))
+/// The overall status of the SLOs, which is that of the worst.
+struct SloStatus {
+    style: StyleRole,
+    /// The status, followed by the objective if that is not met.
+    long: String,
+    short: &'static str,
+}
+
+impl SloStatus {
+    /// Returns `None` if the scenario has no SLO.
+    fn of(levels: &Levels) -> Option<SloStatus> {
+        // `rev` makes this the first of several that are equally bad.
+        let worst = levels.objective_results.iter().rev().max_by_key(|result| result.status)?;
+        let (style, short) = match worst.status {
+            Status::Met => (StyleRole::Healthy, "✓ SLO met"),
+            Status::TooFewRequests => (StyleRole::Muted, "SLO not judged yet"),
+            Status::Missed => (StyleRole::Failure, "✗ SLO missed"),
+        };
+        let long = match worst.status {
+            Status::Met => short.to_owned(),
+            _ => format!("{short}: {}", text::describe_objective(worst)),
+        };
+        Some(SloStatus { style, long, short })
+    }
 }
 
 /// Draws a one-row summary of the worst-affected group of requests, with a hint for the key that
@@ -97,36 +150,54 @@ pub(super) fn draw_summary(
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut left = area;
-    let more = (!key.is_empty()).then(|| (StyleRole::Accent, format!("{key} more")));
-    let slo = slo_status(levels).and_then(|(style, mut wordings)| Some((style, wordings.pop()?)));
-    for (style, text) in more.into_iter().chain(slo) {
-        let x = left.right().saturating_sub(text.chars().count() as u16).max(left.x);
-        canvas.put(x, area.y, &text, style);
-        left.width = (x - left.x).saturating_sub(2);
+    let mut free = area;
+    if !key.is_empty() {
+        free = put_at_right(&format!("{key} more"), StyleRole::Accent, free, &mut canvas);
     }
-    let level = levels.worst();
-    let phases = [level.before, level.during, level.after];
-    let by_phase = |value: fn(&Stats) -> Option<String>| {
-        let with_requests = phases.iter().filter(|stats| stats.requests > 0);
-        with_requests.map(|it| value(it).unwrap_or("none".into())).collect::<Vec<_>>().join(" → ")
+    if let Some(status) = SloStatus::of(levels) {
+        free = put_at_right(status.short, status.style, free, &mut canvas);
+    }
+
+    let worst = levels.worst();
+    if worst.whole_run.requests > 0 {
+        canvas.put_first_fit(free, &summary_wordings(levels, worst), StyleRole::Text);
+    }
+}
+
+/// Writes text at the right end of `row`, and returns the part of the row that is still free. Two
+/// columns stay blank before the text.
+fn put_at_right(text: &str, style: StyleRole, row: Rect, canvas: &mut Canvas<'_>) -> Rect {
+    let x = row.right().saturating_sub(text.chars().count() as u16).max(row.x);
+    canvas.put(x, row.y, text, style);
+    Rect { width: (x - row.x).saturating_sub(2), ..row }
+}
+
+/// Summarises a group of requests, in wordings from longest to shortest.
+fn summary_wordings(levels: &Levels, group: &GroupServiceLevel) -> [String; 4] {
+    let name = text::group_name(group);
+    let success_rates = by_phase(group, |stats| stats.success_rate().map(text::percent));
+    let success = format!("{name}: success {success_rates}");
+    let p50 = by_phase(group, |stats| stats.p50.map(format_rounded));
+    let p99 = by_phase(group, |stats| stats.p99.map(format_rounded));
+    let recovery = if levels.measured.faults.is_empty() {
+        String::new()
+    } else {
+        format!(", {}", text::recovery(group.recovery))
     };
-    let name = text::group_name(level);
-    let success =
-        format!("{name}: success {}", by_phase(|it| it.success_rate().map(text::percent)));
-    let p50 = format!("p50 {}", by_phase(|it| it.p50.map(format_rounded)));
-    let p99 = format!("p99 {}", by_phase(|it| it.p99.map(format_rounded)));
-    let recovery = match levels.measured.faults[..] {
-        [] => String::new(),
-        _ => format!(", {}", text::recovery(level.recovery)),
-    };
-    let wordings = [
-        format!("{success}, {p50}, {p99}{recovery}"),
-        format!("{success}, {p99}{recovery}"),
-        format!("{success}, {p99}"),
+    [
+        format!("{success}, p50 {p50}, p99 {p99}{recovery}"),
+        format!("{success}, p99 {p99}{recovery}"),
+        format!("{success}, p99 {p99}"),
         success,
-    ];
-    if level.whole_run.requests > 0 {
-        canvas.put_first_fit(left, &wordings, StyleRole::Text);
-    }
+    ]
+}
+
+/// Shows a figure before, during and after the fault: `100% → 62% → 99%`. Leaves out a phase that
+/// had no requests.
+fn by_phase(group: &GroupServiceLevel, figure: fn(&Stats) -> Option<String>) -> String {
+    [group.before, group.during, group.after]
+        .iter()
+        .filter(|stats| stats.requests > 0)
+        .map(|stats| figure(stats).unwrap_or_else(|| "none".to_owned()))
+        .join(" → ")
 }

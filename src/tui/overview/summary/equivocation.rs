@@ -21,9 +21,17 @@ pub struct Equivocation {
     pub received: BTreeMap<Address, String>,
 }
 
-/// A value that a node received, as (fingerprint of the value, trace record of its receipt). The
-/// value is formatted as text only when needed.
-type Received<'a> = (u64, &'a Record);
+/// A node's receipt of a value for one log entry. The value is formatted as text only when needed.
+#[derive(Clone, Copy)]
+struct Receipt<'a> {
+    sequence_number: u64,
+    /// A number that differs between different values.
+    fingerprint: u64,
+    record: &'a Record,
+}
+
+/// Each correct node's first receipt for one log entry.
+type Receipts<'a> = BTreeMap<Address, Receipt<'a>>;
 
 impl Equivocation {
     /// Finds the first write for which two correct nodes received different values. Returns `None`
@@ -31,57 +39,74 @@ impl Equivocation {
     pub fn find_first(session: &Session, fault: &Fault) -> Option<Equivocation> {
         let FaultSpec::Equivocate { .. } = fault.spec else { return None };
         let byzantine_nodes = session.targets_of(fault.id)?;
-        let (from, next) = (session.activation_of(fault.id)?, session.next_record());
-        let mut received: BTreeMap<u64, BTreeMap<Address, Received<'_>>> = BTreeMap::new();
-        let mut first_conflict: Option<u64> = None;
-        for id in (from.0..next.0).take(RECORDS_READ_MAX) {
+        let activation = session.activation_of(fault.id)?;
+
+        // The scan goes on after the first conflict, to learn what the other nodes received.
+        let mut receipts_by_entry: BTreeMap<u64, Receipts<'_>> = BTreeMap::new();
+        let mut first_conflict = None;
+        for id in (activation.0..session.next_record().0).take(RECORDS_READ_MAX) {
             let Some(record) = session.record(EventId(id)) else { continue };
-            let who = record.who.filter(|who| who.is_node() && !byzantine_nodes.contains(who));
-            let (Some(who), Some((sequence_number, fingerprint))) =
-                (who, received_fingerprint(session, record))
-            else {
+            let Some(receiver) = record.who else { continue };
+            if !receiver.is_node() || byzantine_nodes.contains(&receiver) {
                 continue;
-            };
-            let of_number = received.entry(sequence_number).or_default();
-            of_number.entry(who).or_insert((fingerprint, record));
-            let differs = of_number.values().any(|(other, _)| *other != fingerprint);
-            let is_named = || of_number.values().all(|received| name(session, *received).is_some());
-            if first_conflict.is_none() && differs && is_named() {
-                first_conflict = Some(sequence_number);
+            }
+            let Some(receipt) = Receipt::of(session, record) else { continue };
+
+            let receipts = receipts_by_entry.entry(receipt.sequence_number).or_default();
+            receipts.entry(receiver).or_insert(receipt);
+            if first_conflict.is_none() && is_showable_conflict(session, receipts, receipt) {
+                first_conflict = Some(receipt.sequence_number);
             }
         }
+
         let sequence_number = first_conflict?;
-        let of_number = received.remove(&sequence_number)?.into_iter();
-        let writes = of_number.filter_map(|(who, received)| Some((who, name(session, received)?)));
-        Some(Equivocation {
-            sequence_number,
-            byzantine: byzantine_nodes.to_vec(),
-            received: writes.collect(),
-        })
+        let received = receipts_by_entry[&sequence_number]
+            .iter()
+            .filter_map(|(node, receipt)| Some((*node, receipt.value_name(session)?)))
+            .collect();
+        Some(Equivocation { sequence_number, byzantine: byzantine_nodes.to_vec(), received })
     }
 }
 
-/// Extracts the sequence number and a fingerprint of the value from a log append or the delivery
-/// of a proposal.
-fn received_fingerprint(session: &Session, record: &Record) -> Option<(u64, u64)> {
-    match &record.what {
-        EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => Some((*slot, entry.value)),
-        EventKind::Delivered { detail, .. } => {
-            (session.facts().proposal)(detail).map(|it| (it.sequence, it.digest))
+/// Returns whether a node has another value than that of `newest`, and all the values have names.
+fn is_showable_conflict(session: &Session, receipts: &Receipts<'_>, newest: Receipt<'_>) -> bool {
+    receipts.values().any(|receipt| receipt.fingerprint != newest.fingerprint)
+        && receipts.values().all(|receipt| receipt.value_name(session).is_some())
+}
+
+impl<'a> Receipt<'a> {
+    /// Reads a log append or the delivery of a proposal. Returns `None` for any other record.
+    fn of(session: &Session, record: &'a Record) -> Option<Receipt<'a>> {
+        match &record.what {
+            EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => {
+                Some(Receipt { sequence_number: *slot, fingerprint: entry.value, record })
+            }
+            EventKind::Delivered { detail, .. } => {
+                let proposal = (session.facts().proposal)(detail)?;
+                let sequence_number = proposal.sequence;
+                Some(Receipt { sequence_number, fingerprint: proposal.digest, record })
+            }
+            _ => None,
         }
-        _ => None,
     }
-}
 
-/// Names what a node received, as the rest of the screen does.
-fn name(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
-    let EventKind::Noted(_) = record.what else {
-        return session.carried_name(record.because.first()?.id());
-    };
-    let history = session.panel().truth().history();
-    let call = (Address::Client((fingerprint >> 32) as u16), fingerprint as u32);
-    match history.open().chain(history.recent().rev()).find(|known| known.call == call)?.op {
-        Op::Write { value, .. } => Some(session.names().value(value)),
-        Op::Read { .. } => None,
+    /// Names the value, as the rest of the screen does.
+    fn value_name(self, session: &Session) -> Option<String> {
+        if let EventKind::Delivered { .. } = self.record.what {
+            // A delivery's first cause is the record of its sending, which names the value.
+            let sent = self.record.because.first()?.id();
+            return session.carried_name(sent);
+        }
+
+        // A log entry's fingerprint identifies its request: the client in the upper half, and the
+        // serial number in the lower half.
+        let client = Address::Client((self.fingerprint >> 32) as u16);
+        let request_id = (client, self.fingerprint as u32);
+        let history = session.panel().truth().history();
+        let mut requests = history.open().chain(history.recent().rev());
+        match requests.find(|request| request.call == request_id)?.op {
+            Op::Write { value, .. } => Some(session.names().value(value)),
+            Op::Read { .. } => None,
+        }
     }
 }

@@ -1,4 +1,13 @@
 //! The overview's input for one frame: the run's assessment, and details for the pictures.
+//!
+//! The *assessment* is the lab's judgement of the run: its state, faults, errors and failures.
+//! `RunSummary::read` computes it and the public fields from the run alone. The lab then fills in
+//! the fields that depend on what the user is doing. Those use these terms:
+//!
+//! - A *topic* is the one request, election or the like that the picture follows.
+//! - A *shot* is the plan for showing a topic.
+//! - A *walkthrough* presents the effects of a fault as numbered steps, and then a verdict.
+//! - A *finding* is an oracle's report that a property was violated.
 
 mod equivocation;
 pub mod quorum_counts;
@@ -18,12 +27,14 @@ use crate::lab::session::diagram::Diagram;
 use crate::lab::session::track_service_calls::Phase;
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::Flow;
-use crate::lab::{Fault, FaultStatus};
+use crate::lab::{Fault, FaultStatus, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::Citation;
 use crate::oracles::Finding;
-use crate::sim::{Address, FaultId, Instant, NodeSnapshot, ProcessState, Role, Span};
+use crate::sim::{
+    Address, FaultId, Instant, NodeSnapshot, ProcessState, Role, Span, WorldSnapshot,
+};
 use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
@@ -60,34 +71,38 @@ pub struct RunSummary<'a> {
     pub(crate) assessment: Assessment<'a>,
     /// The protocol's own state, if it has a diagram for that.
     pub(crate) diagram: Option<Diagram>,
-    /// What reruns have shown about the faults.
+    /// What reruns without each fault have shown about its effect.
     pub(crate) blames: Blames,
     /// The faults that the key for healing would heal.
     pub(crate) selected_faults: Vec<FaultId>,
-    /// When the latest moments were on the screen, if the run is the one that plays.
+    /// The real times at which recent simulated times were on the screen, if this run is playing.
     pub(crate) playback: Option<&'a Playback>,
-    /// What the lab follows, if the run is its own.
+    /// The shot that the lab is showing, if this is the lab's own run.
     pub(crate) focus: Option<&'a Focus>,
+    /// The walkthrough of the latest fault or repair, and its progress.
     pub(crate) narration: Option<&'a Narration>,
+    /// The finding that the headline and the lab's explanation are both about.
     pub(crate) subject: Subject,
-    /// What the steps so far cite, if the headline cites anything. Its own comes last.
+    /// The evidence that a walkthrough's steps so far cite. That of the current step is last.
     pub(crate) citations: Vec<Citation>,
-    /// The time from which the lanes and the totals count, which in a comparison is that of its fault.
+    /// The time from which the lane chart and the request totals count. It is zero except in a
+    /// comparison, which counts from its fault.
     pub(crate) since: Instant,
     /// Whether the monitor is drawn even if it agrees with the clients.
     pub(crate) shows_monitor: bool,
     /// Whether this is one of two compared runs, and the lab has a verdict on the first.
-    pub(crate) is_judged: bool,
+    pub(crate) shows_due_verdict: bool,
+    /// The user's next step in the protocol's series of experiments.
     pub(crate) tour_step: Option<TourStep>,
-    /// What a gray fault would hit, if the run is the lab's own.
+    /// The target that a gray failure would get, if this is the lab's own run.
     pub(crate) gray_target: Option<Target>,
     /// The failure classes that the user has tried before restarting.
     pub(crate) tried_classes: &'a [&'static str],
-    /// The request that its client's line shows in the picture of an earlier step.
+    /// In the picture of an earlier step, the request to show, as (client, serial number).
     pub(crate) request: Option<(Address, u32)>,
     /// The topic to which the arrows are limited.
     pub(crate) topic: Option<Topic>,
-    /// Whether that run is playing, so that the headline leaves out numbers that keep changing.
+    /// Whether the run is playing, so that the headline leaves out numbers that keep changing.
     pub(crate) is_playing: bool,
 }
 
@@ -128,59 +143,86 @@ pub struct Calls {
 impl<'a> RunSummary<'a> {
     /// Computes the summary of a run.
     pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
-        let summary = RunSummary::without_diagram(run);
-        RunSummary { diagram: run.session.diagram(run.scene, summary.hit_node()), ..summary }
+        let mut summary = RunSummary::without_diagram(run);
+        summary.diagram = run.session.diagram(run.scene, summary.faulty_node());
+        summary
     }
 
-    /// Returns the first node that the shown fault has hit.
-    pub(super) fn hit_node(&self) -> Option<Address> {
-        self.moment.session.targets_of(self.assessment.fault()?.fault.id)?.first().copied()
-    }
-
+    /// Like `read`, for callers that choose the protocol's diagram themselves.
     pub(super) fn without_diagram(run: &'a RunView<'a>) -> RunSummary<'a> {
         let assessment = Assessment::with_scene(run.session, run.scene);
         let assessed = assessment.fault();
-        let fault = assessed.and_then(|fault| ShownFault::of(run, fault));
-        let unhealed = assessment.faults.iter().filter(|it| it.stage != FaultStatus::Healed);
-        let mut notices = assessed.into_iter().flat_map(|fault| &fault.notices);
-        let mut failures = assessment.current.failures.iter();
+        let fault = assessed.and_then(|assessed| ShownFault::of(run, assessed));
+        let equivocation =
+            fault.as_ref().and_then(|shown| Equivocation::find_first(run.session, shown.fault));
+        let unhealed = assessment.faults.iter().filter(|fault| fault.status != FaultStatus::Healed);
+        let active_fault = assessment.active_fault().map(|active| active.fault.id);
+
         RunSummary {
-            blames: Blames::new(),
-            selected_faults: Vec::from_iter(assessment.active_fault().map(|it| it.fault.id)),
-            diagram: None,
-            focus: None,
-            narration: None,
-            subject: Subject::default(),
-            citations: Vec::new(),
-            since: Instant::ZERO,
-            shows_monitor: false,
-            is_judged: false,
-            tour_step: None,
-            gray_target: None,
-            tried_classes: &[],
-            request: None,
-            topic: None,
-            is_playing: false,
+            moment: run,
+            fault,
             others: unhealed.count().saturating_sub(1),
-            noticed: notices.find_map(|it| Some((it.at, it.by, it.of?))),
-            leads: assessed.and_then(|fault| fault.failover),
+            noticed: assessed.and_then(first_suspicion),
+            leads: assessed
+                .and_then(|assessed| assessed.failover)
+                .map(|failover| (failover.at, failover.new_leader)),
             gap: assessment.leaderless_period(),
-            broken: failures
-                .find_map(|failure| failure.violation().filter(|it| it.violates_guarantee())),
+            broken: assessment.current.failures.iter().find_map(|failure| {
+                failure.violation().filter(|finding| finding.violates_guarantee())
+            }),
             error: assessment.current.errors.iter().find_map(|error| match error.kind {
                 ErrorKind::Found { finding, ended } => Some((finding, ended)),
                 _ => None,
             }),
             calls: Calls::of(&assessment),
             flow: assessment.flow.clone(),
-            stories: fault
-                .as_ref()
-                .and_then(|fault| Equivocation::find_first(run.session, fault.fault)),
-            playback: None,
-            fault,
-            moment: run,
+            stories: equivocation,
+            selected_faults: Vec::from_iter(active_fault),
             assessment,
+
+            // The caller fills in those of the remaining fields that it needs.
+            diagram: None,
+            blames: Blames::new(),
+            playback: None,
+            focus: None,
+            narration: None,
+            subject: Subject::default(),
+            citations: Vec::new(),
+            since: Instant::ZERO,
+            shows_monitor: false,
+            shows_due_verdict: false,
+            tour_step: None,
+            gray_target: None,
+            tried_classes: &[],
+            request: None,
+            topic: None,
+            is_playing: false,
         }
+    }
+
+    /// Returns the view of the run that this summary was computed from.
+    pub(crate) const fn view(&self) -> &'a RunView<'a> {
+        self.moment
+    }
+
+    pub(crate) const fn session(&self) -> &'a Session {
+        self.moment.session
+    }
+
+    /// Returns the current state of the nodes and the network.
+    pub(crate) const fn scene(&self) -> &'a WorldSnapshot {
+        self.moment.scene
+    }
+
+    /// Returns whether the overview draws a service graph rather than a protocol's cluster.
+    pub(super) const fn has_service_graph(&self) -> bool {
+        self.flow.is_some()
+    }
+
+    /// Returns the first target of the shown fault.
+    pub(super) fn faulty_node(&self) -> Option<Address> {
+        let fault = self.assessment.fault()?.fault.id;
+        self.session().targets_of(fault)?.first().copied()
     }
 
     /// Adds the results of reruns.
@@ -188,12 +230,13 @@ impl<'a> RunSummary<'a> {
         RunSummary { blames, ..self }
     }
 
-    /// Adds the different values that nodes hold for one entry, even if the fault is not shown.
-    /// Anyone who compared their logs would see them.
+    /// Adds the different values that nodes hold for one log entry, even if the view hides the
+    /// fault behind them. That reveals nothing, since anyone who compared the logs would see them.
     pub(crate) fn with_conflicting_values(self) -> RunSummary<'a> {
-        let session = self.moment.session;
-        let find = |(fault, _): (Fault, _)| Equivocation::find_first(session, &fault);
-        let equivocation = self.stories.or_else(|| session.faults().into_iter().find_map(find));
+        let session = self.session();
+        let equivocation = self.stories.or_else(|| {
+            session.faults().iter().find_map(|(fault, _)| Equivocation::find_first(session, fault))
+        });
         RunSummary { stories: equivocation, ..self }
     }
 
@@ -204,41 +247,44 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the nodes that have not crashed and consider themselves leader, highest epoch first.
     pub fn leaders(&self) -> Vec<&'a NodeSnapshot> {
-        assessment::leaders(self.moment.scene)
+        assessment::leaders(self.scene())
     }
 
     /// Returns the leader of the highest epoch. Returns `None` if there is no leader, or if two
     /// nodes claim that epoch in a protocol that allows only one leader.
     pub fn rightful(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
-        let (first, second) = (leaders.first()?, leaders.get(1));
-        let is_alone = second.is_none_or(|second| second.glance.epoch < first.glance.epoch);
-        (is_alone || !first.glance.role.is_alone()).then_some(*first)
+        let first = *leaders.first()?;
+        let has_rival = leaders.get(1).is_some_and(|next| next.glance.epoch >= first.glance.epoch);
+        let must_be_sole_leader = first.glance.role.is_alone();
+        if has_rival && must_be_sole_leader { None } else { Some(first) }
     }
 
     /// Returns the running candidate or pre-candidate with the highest epoch.
     pub fn candidate(&self) -> Option<&'a NodeSnapshot> {
-        let is_candidate = |node: &&NodeSnapshot| {
-            let role = node.glance.role;
-            node.life == ProcessState::Up && matches!(role, Role::Candidate | Role::PreCandidate)
-        };
-        self.moment.scene.nodes.iter().filter(is_candidate).max_by_key(|node| node.glance.epoch)
+        let candidates = self.scene().nodes.iter().filter(|node| is_running_candidate(node));
+        candidates.max_by_key(|node| node.glance.epoch)
     }
 
     /// Describes the share of client requests that failed lately. Returns `None` if all succeeded
     /// or the scenario is not a service graph.
     pub fn unserved(&self) -> Option<String> {
-        let visits = self.flow.as_ref()?.visits.values();
-        let (served, lost) = visits
-            .fold((0.0, 0.0), |(served, lost), users| (served + users.served, lost + users.lost));
-        Some(match () {
-            () if lost <= 0.0 && served > 0.0 => return None,
-            () if served <= 0.0 => "All requests fail.".to_owned(),
-            () => format!(
-                "{:.0}% of requests fail.",
-                (lost * 100.0 / (served + lost)).clamp(1.0, 99.0)
-            ),
-        })
+        let mut served = 0.0;
+        let mut failed = 0.0;
+        for client_group in self.flow.as_ref()?.visits.values() {
+            served += client_group.served;
+            failed += client_group.lost;
+        }
+
+        if failed <= 0.0 && served > 0.0 {
+            return None;
+        }
+        if served <= 0.0 {
+            return Some("All requests fail.".to_owned());
+        }
+        // Some requests succeed and some fail, so never round to 0% or 100%.
+        let percent = (failed * 100.0 / (served + failed)).clamp(1.0, 99.0);
+        Some(format!("{percent:.0}% of requests fail."))
     }
 
     /// Returns the number of open requests.
@@ -249,21 +295,21 @@ impl<'a> RunSummary<'a> {
     /// Returns whether the logs have diverged: two nodes hold different entries at the same log
     /// index.
     pub fn is_forked(&self) -> bool {
-        self.moment.standing.iter().any(|finding| properties::is_divergence(finding))
+        self.view().standing.iter().any(|finding| properties::is_divergence(finding))
     }
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
     pub fn up(&self) -> usize {
-        let nodes = self.moment.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
-        nodes.filter(|node| phase(self.moment, node) == Phase::Running).count()
+        let nodes = self.scene().nodes.iter().filter(|node| node.life != ProcessState::Down);
+        nodes.filter(|node| phase(self.view(), node) == Phase::Running).count()
     }
 
     /// Describes how many disk writes are pending on the nodes that the current fault targets.
     pub fn unwritten(&self) -> String {
-        let targets = self.fault.as_ref().and_then(|b| self.moment.session.targets_of(b.fault.id));
-        let nodes = self.moment.scene.nodes.iter();
-        let hit = nodes.filter(|node| targets.unwrap_or_default().contains(&node.address));
-        match hit.map(|node| node.unsynced as usize).sum() {
+        let fault = self.fault.as_ref().map(|shown| shown.fault.id);
+        let targets = fault.and_then(|id| self.session().targets_of(id)).unwrap_or_default();
+        let faulty_nodes = self.scene().nodes.iter().filter(|node| targets.contains(&node.address));
+        match faulty_nodes.map(|node| node.unsynced as usize).sum() {
             0 => "none pending now".to_owned(),
             pending => format!("{} pending", english::count(pending, "write")),
         }
@@ -277,16 +323,26 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the simulated time elapsed since `at`.
     pub fn ago(&self, at: Instant) -> Span {
-        self.moment.scene.now.since(at)
+        self.scene().now.since(at)
     }
+}
+
+/// Returns the first time that a fault was blamed on a node, as (time, observer, blamed node).
+fn first_suspicion(fault: &AssessedFault) -> Option<(Instant, Address, Address)> {
+    fault.notices.iter().find_map(|notice| Some((notice.at, notice.by, notice.of?)))
+}
+
+fn is_running_candidate(node: &NodeSnapshot) -> bool {
+    node.life == ProcessState::Up
+        && matches!(node.glance.role, Role::Candidate | Role::PreCandidate)
 }
 
 impl<'a> ShownFault<'a> {
     fn of(run: &'a RunView<'_>, assessed: &AssessedFault) -> Option<ShownFault<'a>> {
         let (fault, _) = run.faults.iter().find(|(fault, _)| fault.id == assessed.fault.id)?;
-        let AssessedFault { stage, healed, .. } = *assessed;
-        let did = fault_descriptions::describe_with_status(run.session, fault, stage);
-        Some(ShownFault { fault, stage, at: fault.at, healed, did })
+        let AssessedFault { status: stage, healed, .. } = *assessed;
+        let description = fault_descriptions::describe_with_status(run.session, fault, stage);
+        Some(ShownFault { fault, stage, at: fault.at, healed, did: description })
     }
 }
 
@@ -294,18 +350,28 @@ impl<'a> ShownFault<'a> {
 pub const SHORT: Span = WAITING_MIN;
 
 impl Calls {
-    fn of(run: &Assessment<'_>) -> Calls {
-        let (requests, history) = (&run.current.requests, run.session.panel().truth().history());
-        let answered = history.recent().rev().filter_map(|call| Some((call.returned?.0, call)));
-        let latencies = answered.take_while(|(at, _)| *at >= requests.since);
+    fn of(assessment: &Assessment<'_>) -> Calls {
+        let requests = &assessment.current.requests;
         Calls {
             ended: requests.counts.total() as usize,
             unanswered: requests.counts.unanswered() as usize,
             late: requests.counts.slow as usize,
-            slowest: latencies.map(|(at, call)| at.since(call.called_at)).max().unwrap_or_default(),
-            waiting: requests.longest_wait,
+            slowest: highest_latency_since(assessment.session, requests.since),
+            waiting: requests.longest_wait.map(|wait| (wait.client, wait.waited)),
             waiters: requests.waiters,
-            promised: run.session.scenario().bounds.on_time,
+            promised: assessment.session.scenario().bounds.on_time,
         }
     }
+}
+
+fn highest_latency_since(session: &Session, since: Instant) -> Span {
+    let mut highest = Span::ZERO;
+    for request in session.panel().truth().history().recent().rev() {
+        let Some((returned_at, ..)) = request.returned else { continue };
+        if returned_at < since {
+            break;
+        }
+        highest = highest.max(returned_at.since(request.called_at));
+    }
+    highest
 }

@@ -1,6 +1,6 @@
 //! Progress towards a quorum: votes for a candidate, and replicas of the newest log entry.
 
-use super::RunSummary;
+use super::{RunSummary, is_running_candidate};
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::sim::{Address, EventKind, NodeSnapshot, ProcessState, ProtocolEvent, Role, Span};
 use crate::tui::views::RECORDS_READ_MAX;
@@ -38,72 +38,77 @@ pub struct Copies {
 /// Counts the votes of the candidate that is closest to winning the highest term.
 pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
     let epoch = summary.candidate()?.glance.epoch;
-    let rivals = summary.moment.scene.nodes.iter().filter(|node| node.glance.epoch == epoch);
+    let rivals = summary.scene().nodes.iter().filter(|node| node.glance.epoch == epoch);
     let counted = rivals.filter_map(|node| votes_for(summary, node)).take(CANDIDATES_MAX);
     counted.max_by_key(|votes| votes.have)
 }
 
 /// Counts the votes that a node has received, if it is a candidate.
 pub(crate) fn votes_for(summary: &RunSummary<'_>, candidate: &NodeSnapshot) -> Option<Votes> {
-    let is_candidate = matches!(candidate.glance.role, Role::Candidate | Role::PreCandidate);
-    if candidate.life != ProcessState::Up || !is_candidate {
+    if !is_running_candidate(candidate) {
         return None;
     }
-    let run = summary.moment;
-    let mut have = 1;
-    for record in run.session.newest_records().take(RECORDS_READ_MAX) {
-        if record.who != Some(candidate.address) {
-            continue;
-        }
+    let session = summary.session();
+
+    // Count its own vote, and those that were granted since it became a candidate.
+    let mut votes = 1;
+    let recent = session.newest_records().take(RECORDS_READ_MAX);
+    for record in recent.filter(|record| record.who == Some(candidate.address)) {
         match &record.what {
             EventKind::Noted(ProtocolEvent::Role {
                 role: Role::Candidate | Role::PreCandidate,
                 ..
             }) => break,
-            EventKind::Delivered { detail, .. } => {
-                have += usize::from((run.session.facts().is_granted_vote)(detail));
+            EventKind::Delivered { detail, .. } if (session.facts().is_granted_vote)(detail) => {
+                votes += 1;
             }
             _ => {}
         }
     }
-    let quorum = run.session.quorum(run.scene)?;
-    let (need, all) = (quorum.to_elect, quorum.voters.len());
-    Some(Votes { candidate: candidate.address, have: have.min(all), need, all })
+
+    let quorum = session.quorum(summary.scene())?;
+    let all = quorum.voters.len();
+    Some(Votes { candidate: candidate.address, have: votes.min(all), need: quorum.to_elect, all })
 }
 
 /// Counts the replicas of the leader's newest log entry. Returns `None` if there is no leader or
 /// log entry, or if the logs have diverged.
 pub fn copies(summary: &RunSummary<'_>) -> Option<Copies> {
-    let run = summary.moment;
-    if !run.session.facts().replicates_log || summary.is_forked() {
+    if !summary.session().facts().replicates_log || summary.is_forked() {
         return None;
     }
-    let leader = summary.leaders().first().copied().filter(|node| node.glance.role.is_alone())?;
-    let length = leader.glance.length;
+    let leader = *summary.leaders().first()?;
+    let is_sole_leader = leader.glance.role.is_alone();
+    let log_length = leader.glance.length;
+    if !is_sole_leader || log_length == 0 {
+        return None;
+    }
+
     let voting = summary.assessment.cluster.voting.as_ref()?;
-    let voters = run.scene.nodes.iter().filter(|node| voting.voters.contains(&node.address));
-    let has =
-        |node: &&NodeSnapshot| node.glance.length >= length && node.life != ProcessState::Down;
-    let (all, have) = (voting.voters.len(), voters.filter(has).count());
-    (length > 0).then_some(Copies { have, need: voting.needed, all })
+    let voters = summary.scene().nodes.iter().filter(|node| voting.voters.contains(&node.address));
+    let replicas =
+        voters.filter(|node| node.glance.length >= log_length && node.life != ProcessState::Down);
+    Some(Copies { have: replicas.count(), need: voting.needed, all: voting.voters.len() })
 }
 
 /// Returns the node whose election timeout expires next, and the time remaining.
 pub fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
-    let scene = summary.moment.scene;
-    if scene.nodes.len() > TIMER_NODES_MAX {
+    let nodes = &summary.scene().nodes;
+    if nodes.len() > TIMER_NODES_MAX {
         return None;
     }
-    // Non-voting members do not start elections.
-    let can_campaign =
-        |node: &&NodeSnapshot| node.life == ProcessState::Up && node.glance.role != Role::Listener;
-    let up = scene.nodes.iter().filter(can_campaign);
-    let timers = up.filter_map(|node| {
-        let timers = summary.moment.session.timers(node.address);
-        let election = timers
-            .into_iter()
-            .find(|timer| TimerPurpose::of(timer.name) == Some(TimerPurpose::Election))?;
-        Some((node.address, election.due.since(scene.now)))
-    });
-    timers.min_by_key(|(_, left)| *left)
+    nodes
+        .iter()
+        // Non-voting members do not start elections.
+        .filter(|node| node.life == ProcessState::Up && node.glance.role != Role::Listener)
+        .filter_map(|node| Some((node.address, time_to_election(summary, node.address)?)))
+        .min_by_key(|(_, time_left)| *time_left)
+}
+
+/// Returns the time until a node's election timer expires, if one is running.
+fn time_to_election(summary: &RunSummary<'_>, node: Address) -> Option<Span> {
+    let mut timers = summary.session().timers(node).into_iter();
+    let timer =
+        timers.find(|timer| TimerPurpose::of(timer.name) == Some(TimerPurpose::Election))?;
+    Some(timer.due.since(summary.scene().now))
 }

@@ -10,7 +10,7 @@ pub use crate::compat::types::tui_overview_slide_caption::*;
 use crate::talks::audience_votes::answer_letter;
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
-use crate::tui::widgets::spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -50,15 +50,59 @@ pub struct AnswerOption {
 }
 
 impl AnswerOption {
-    /// Returns the style and the prefix, such as `✓ B  `, for the answer option with index
-    /// `answer`.
-    pub(super) fn prefix(&self, answer: usize) -> (StyleRole, String) {
-        let (mark, style) = match self.right {
-            Some(true) => ('✓', StyleRole::Leader),
-            Some(false) => ('╳', StyleRole::Muted),
-            None => (' ', StyleRole::Text),
+    const fn style(&self) -> StyleRole {
+        match self.right {
+            Some(true) => StyleRole::Leader,
+            Some(false) => StyleRole::Muted,
+            None => StyleRole::Text,
+        }
+    }
+
+    /// Returns the prefix, such as `✓ B  `, for the answer option at `index`.
+    pub(super) fn prefix(&self, index: usize) -> String {
+        let mark = match self.right {
+            Some(true) => '✓',
+            Some(false) => '╳',
+            None => ' ',
         };
-        (style, format!("{mark} {}  ", answer_letter(answer)))
+        format!("{mark} {}  ", answer_letter(index))
+    }
+
+    /// Lays out the answer's text, votes and explanation. Tries four layouts, from the most
+    /// compact, and returns the first that fits.
+    fn rows(&self, columns: &AnswerColumns) -> Vec<Spans> {
+        let AnswerOption { text, hands: votes, behind: explanation, .. } = self;
+        let style = self.style();
+        let width = columns.total;
+        let padded_text = (style, padded(text, columns.text));
+        let inline_explanation = (StyleRole::Muted, explanation.clone());
+
+        // All three in columns. Each width includes a gap that the last column does not need, hence
+        // the `+ GAP`.
+        if columns.text + columns.votes + columns.explanation <= width + GAP {
+            let padded_votes = (StyleRole::Title, padded(votes, columns.votes));
+            return vec![vec![padded_text, padded_votes, inline_explanation]];
+        }
+
+        // The text and votes in columns, with the explanation below.
+        let explanation_rows = spans::paragraph(StyleRole::Muted, explanation, width);
+        let has_votes = columns.votes > 0;
+        if has_votes && columns.text + columns.votes <= width + GAP {
+            let mut rows = vec![vec![padded_text, (StyleRole::Title, votes.clone())]];
+            rows.extend(explanation_rows);
+            return rows;
+        }
+
+        // "text: explanation" in one row.
+        let fits_one_row = text.width() + ": ".len() + explanation.width() <= width;
+        if !has_votes && !explanation.is_empty() && fits_one_row {
+            return vec![vec![(style, format!("{text}: ")), inline_explanation]];
+        }
+
+        // Each in rows of its own.
+        let text_rows = spans::paragraph(style, text, width);
+        let vote_rows = spans::paragraph(StyleRole::Title, votes, width);
+        [text_rows, vote_rows, explanation_rows].concat()
     }
 }
 
@@ -72,46 +116,57 @@ impl Card {
 
     /// Lays out the answer options as rows. Their votes and explanations are aligned in columns if
     /// the width allows.
-    pub(super) fn answer_rows(&self, width: usize) -> Vec<super::Row> {
-        let room = width.saturating_sub(PREFIX_WIDTH);
-        let column = |of: fn(&AnswerOption) -> &str| {
-            let widest = self.answers.iter().map(|line| of(line).width()).max().unwrap_or(0);
-            if widest == 0 { 0 } else { widest + GAP }
+    pub(super) fn answer_rows(&self, width: usize) -> Vec<Spans> {
+        let columns = AnswerColumns {
+            total: width.saturating_sub(PREFIX_WIDTH),
+            text: self.column_width(|answer| &answer.text),
+            votes: self.column_width(|answer| &answer.hands),
+            explanation: self.column_width(|answer| &answer.behind),
         };
-        let (texts, hands) = (column(|line| &line.text), column(|line| &line.hands));
-        let is_table = texts + hands + column(|line| &line.behind) <= room + GAP;
-        let pad = |text: &str, to: usize| format!("{text}{}", " ".repeat(to - text.width()));
-        let mut all = Vec::new();
-        for (answer, line) in self.answers.iter().enumerate() {
-            let (style, mut margin) = line.prefix(answer);
-            let (text, why) =
-                ((style, pad(&line.text, texts)), (StyleRole::Muted, line.behind.clone()));
-            let explanation = spans::paragraph(StyleRole::Muted, &line.behind, room);
-            let rows = if is_table {
-                vec![vec![text, (StyleRole::Title, pad(&line.hands, hands)), why]]
-            } else if hands > 0 && texts + hands <= room + GAP {
-                [vec![vec![text, (StyleRole::Title, line.hands.clone())]], explanation].concat()
-            } else if hands == 0
-                && !why.1.is_empty()
-                && line.text.width() + 2 + why.1.width() <= room
-            {
-                vec![vec![(style, format!("{}: ", line.text)), why]]
-            } else {
-                let votes = spans::paragraph(StyleRole::Title, &line.hands, room);
-                [spans::paragraph(style, &line.text, room), votes, explanation].concat()
-            };
-            for mut row in rows {
-                row.insert(0, (style, std::mem::replace(&mut margin, " ".repeat(PREFIX_WIDTH))));
-                // Strip trailing padding, which would otherwise count towards the row's width.
-                row.retain(|(_, text)| !text.is_empty());
-                if let Some((_, last)) = row.last_mut() {
-                    last.truncate(last.trim_end().len());
-                }
-                all.push(row);
-            }
+        let mut all_rows = Vec::new();
+        for (index, answer) in self.answers.iter().enumerate() {
+            let mut rows = answer.rows(&columns);
+            add_prefix(&mut rows, answer.style(), &answer.prefix(index));
+            all_rows.extend(rows.into_iter().map(without_trailing_padding));
         }
-        all
+        all_rows
     }
+
+    /// Returns the width of a column with one field of each answer, or 0 if all are empty.
+    fn column_width(&self, field: fn(&AnswerOption) -> &str) -> usize {
+        let widest = self.answers.iter().map(|answer| field(answer).width()).max().unwrap_or(0);
+        if widest == 0 { 0 } else { widest + GAP }
+    }
+}
+
+/// The widths that a question's answers would need as a table. Each includes the gap after it.
+struct AnswerColumns {
+    text: usize,
+    votes: usize,
+    explanation: usize,
+    /// The width that is available for all three.
+    total: usize,
+}
+
+fn padded(text: &str, width: usize) -> String {
+    format!("{text}{}", " ".repeat(width - text.width()))
+}
+
+/// Puts an answer's prefix before its first row, and indents the other rows to match.
+pub(super) fn add_prefix(rows: &mut [Spans], style: StyleRole, prefix: &str) {
+    for (index, row) in rows.iter_mut().enumerate() {
+        let margin = if index == 0 { prefix.to_owned() } else { " ".repeat(PREFIX_WIDTH) };
+        row.insert(0, (style, margin));
+    }
+}
+
+/// Strips trailing padding, which would otherwise count towards the row's width.
+fn without_trailing_padding(mut row: Spans) -> Spans {
+    row.retain(|(_, text)| !text.is_empty());
+    if let Some((_, last)) = row.last_mut() {
+        last.truncate(last.trim_end().len());
+    }
+    row
 }
 
 /// Draws a talk's caption at the top of the remaining rows.
@@ -133,8 +188,11 @@ pub(super) fn draw_row(
     area: Rect,
     buf: &mut Buffer,
 ) {
-    let row = Row::new(options.theme);
-    pieces.iter().fold(row, |row, (style, text)| row.say(*style, text.clone())).draw(area, buf);
+    let mut row = Row::new(options.theme);
+    for (style, text) in pieces {
+        row.add(*style, text.clone());
+    }
+    row.draw(area, buf);
 }
 
 #[cfg(test)]

@@ -12,13 +12,12 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
-use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, draw_topology};
+use super::{Controls, RowAllocator, clear_screen, draw_topology, footer, header};
 use crate::talks::Votes;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::cells;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -52,29 +51,25 @@ pub fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let Some((card, page)) =
-        controls.card.as_ref().and_then(|card| Some((card, card.page.as_ref()?)))
-    else {
-        return;
-    };
-    let area = area.intersection(buf.area);
-    cells::paint(buf, area, options.ink(StyleRole::Text));
-    let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let mut rows = RowAllocator { remaining: area };
-    draw_key_hints(controls, options, rows.bottom(1), buf);
-    draw_notice(controls.said.as_deref(), options, &mut rows, buf);
+    let Some(card) = &controls.card else { return };
+    let Some(page) = &card.page else { return };
+    let mut rows = RowAllocator { remaining: clear_screen(options, area, buf) };
+    footer::draw_key_hints(controls, options, rows.bottom(1), buf);
+    footer::draw_notice(controls.status_message(), options, &mut rows, buf);
+
+    // A bare `rows.top(1)` or `rows.bottom(1)` leaves a blank row.
     match page {
-        Page::Title(title, words) => {
+        Page::Title(title, definitions) => {
             rows.top(1);
             draw_big_title(title, options, &mut rows, buf);
             rows.top(1);
             draw_text(card, options, &mut rows, buf);
             rows.top(1);
-            draw_table(words, options, &mut rows, buf);
+            draw_table(definitions, options, &mut rows, buf);
         }
         Page::Asks => {
             let summary = RunSummary::read(run);
-            draw_header(&summary, options, controls, rows.top(1), buf);
+            header::draw(&summary, options, controls, rows.top(1), buf);
             rows.top(1);
             draw_text(card, options, &mut rows, buf);
             rows.top(1);
@@ -82,13 +77,13 @@ pub fn draw(
             draw_topology(&summary, options, None, rows.remaining, buf, hits);
         }
         Page::Votes(votes) => vote_chart::draw(card, votes, options, &mut rows, buf),
-        Page::Table(runs, below) => {
+        Page::Table(runs, note) => {
             rows.top(1);
             draw_table(runs, options, &mut rows, buf);
             rows.top(1);
             draw_text(card, options, &mut rows, buf);
             rows.top(1);
-            draw_table(&[vec![(StyleRole::Text, below.clone())]], options, &mut rows, buf);
+            draw_table(&[vec![(StyleRole::Text, note.clone())]], options, &mut rows, buf);
         }
     }
     options.theme.finish(buf.area, buf);
@@ -96,10 +91,11 @@ pub fn draw(
 
 /// Draws the slide's statement or question, then a blank row and the answer options.
 fn draw_text(card: &Card, options: &ViewOptions<'_>, rows: &mut RowAllocator, buf: &mut Buffer) {
-    let lines = card.rows(usize::from(rows.remaining.width));
-    let first = lines.len() - card.answer_rows(usize::from(rows.remaining.width)).len();
-    for (number, line) in lines.iter().enumerate() {
-        if number == first && number > 0 {
+    let width = usize::from(rows.remaining.width);
+    let lines = card.rows(width);
+    let first_answer = lines.len() - card.answer_rows(width).len();
+    for (index, line) in lines.iter().enumerate() {
+        if index == first_answer && index > 0 {
             rows.top(1);
         }
         draw_row(line, options, rows.top(1), buf);
@@ -113,68 +109,80 @@ fn draw_big_title(
     rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) {
-    let has_glyph = |c: char| c.is_ascii() || !c.is_alphabetic();
-    let is_big = !options.theme.ascii && title.chars().all(has_glyph);
-    let sizes = [Size::Tall, Size::Small].into_iter().filter(|_| is_big);
-    let mut candidates = sizes.map(|size| (size, wrap_title(title, size, rows.remaining.width)));
-    let fits = |(size, lines): &(Size, Vec<String>)| {
-        let is_narrow = |line: &String| big_text::width(line, *size) <= rows.remaining.width;
-        lines.len() as u16 * size.rows() <= TITLE_ROWS_MAX && lines.iter().all(is_narrow)
-    };
-    let Some((size, lines)) = candidates.find(fits) else {
+    let block_rows =
+        if options.theme.ascii { None } else { in_block_letters(title, rows.remaining.width) };
+    let Some(block_rows) = block_rows else {
         draw_row(&[(StyleRole::Title, title.to_owned())], options, rows.top(1), buf);
         return;
     };
-    for row in lines.iter().flat_map(|line| big_text::big(line, size)) {
+    for row in block_rows {
         let area = rows.top(1);
         Canvas { buf, theme: options.theme, area }.put(area.x, area.y, &row, StyleRole::Accent);
     }
 }
 
-/// Wraps a title into lines that fit `width` in block letters.
+/// Returns the screen rows of a title in block letters. Returns `None` if it is too long, or has a
+/// letter that the font lacks.
+fn in_block_letters(title: &str, width: u16) -> Option<Vec<String>> {
+    if title.chars().any(|c| c.is_alphabetic() && !c.is_ascii()) {
+        return None;
+    }
+    for size in [Size::Tall, Size::Small] {
+        let lines = wrap_title(title, size, width);
+        let fits_height = lines.len() as u16 * size.rows() <= TITLE_ROWS_MAX;
+        if fits_height && lines.iter().all(|line| big_text::width(line, size) <= width) {
+            return Some(lines.iter().flat_map(|line| big_text::big(line, size)).collect());
+        }
+    }
+    None
+}
+
+/// Wraps a title into lines that fit `width` in block letters. Punctuation is dropped.
 fn wrap_title(title: &str, size: Size, width: u16) -> Vec<String> {
     let title = title.to_uppercase();
     let words = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
     let mut lines: Vec<String> = Vec::new();
     for word in words {
-        let longer = lines.last().map(|line| format!("{line} {word}"));
-        match longer.filter(|line| big_text::width(line, size) <= width) {
-            Some(line) => *lines.last_mut().expect("it was made longer") = line,
-            None => lines.push(word.to_owned()),
+        if let Some(line) = lines.last_mut() {
+            let extended = format!("{line} {word}");
+            if big_text::width(&extended, size) <= width {
+                *line = extended;
+                continue;
+            }
         }
+        lines.push(word.to_owned());
     }
     lines
 }
 
 /// Draws a table with aligned columns. The last cell of each row wraps.
 fn draw_table(table: &[Row], options: &ViewOptions<'_>, rows: &mut RowAllocator, buf: &mut Buffer) {
-    let columns = table.iter().map(Vec::len).max().unwrap_or(0);
-    // The last cell of a row may span the remaining columns, so ignore it when measuring column
-    // widths.
-    let wide = |column: usize| {
-        let cells = table.iter().filter(|row| row.len() > column + 1);
-        cells.map(|row| row[column].1.width() as u16).max().unwrap_or(0)
-    };
-    let wide: Vec<u16> = (0..columns).map(wide).collect();
+    let column_count = table.iter().map(Vec::len).max().unwrap_or(0);
+    let widths: Vec<u16> = (0..column_count).map(|column| column_width(table, column)).collect();
     for row in table {
-        let Some((last, before)) = row.split_last() else {
+        let Some(((last_style, last_text), leading_cells)) = row.split_last() else {
             rows.top(1);
             continue;
         };
+
+        let mut canvas = Canvas { buf, theme: options.theme, area: rows.remaining };
         let mut x = rows.remaining.x;
-        for ((style, text), wide) in before.iter().zip(&wide) {
-            Canvas { buf, theme: options.theme, area: rows.remaining }.put(
-                x,
-                rows.remaining.y,
-                text,
-                *style,
-            );
-            x += wide + GAP;
+        for ((style, text), width) in leading_cells.iter().zip(&widths) {
+            canvas.put(x, rows.remaining.y, text, *style);
+            x += width + GAP;
         }
-        let room = usize::from(rows.remaining.right().saturating_sub(x));
-        for line in wrapped(&last.1, room) {
-            let area = rows.top(1);
-            Canvas { buf, theme: options.theme, area }.put(x, area.y, &line, last.0);
+
+        let last_width = usize::from(rows.remaining.right().saturating_sub(x));
+        for line in wrapped(last_text, last_width) {
+            canvas.area = rows.top(1);
+            canvas.put(x, canvas.area.y, &line, *last_style);
         }
     }
+}
+
+/// Returns the width of a column's widest cell. The last cell of a row may span the remaining
+/// columns, so it does not count.
+fn column_width(table: &[Row], column: usize) -> u16 {
+    let cells = table.iter().filter(|row| column + 1 < row.len()).map(|row| &row[column]);
+    cells.map(|(_, text)| text.width() as u16).max().unwrap_or(0)
 }

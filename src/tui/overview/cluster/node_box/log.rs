@@ -1,10 +1,23 @@
-//! The line of a node's card that shows its log, and how far behind it is.
+//! The lines of a node's card that show the end of its log, and how far behind it is:
+//!
+//! ```text
+//! log  ■■■■■■□□··    41
+//! term ╰2─╯╰3─╯
+//! ```
+//!
+//! `■` is a committed entry, `□` an uncommitted one, and `·` one that only other nodes have. The
+//! number is the length of the log. The second line appears only if the entries are from several
+//! terms.
+//!
+//! A *card* is a node's box in the picture of a cluster, and `room` is the number of columns for a
+//! line. `node.glance` is the status that the node reports: `length` counts its entries, `decided`
+//! counts the committed ones, and `epoch` is its term.
 
+use itertools::Itertools;
 use unicode_width::UnicodeWidthStr;
 
-use super::{Nodes, append_right, first_fitting};
-use crate::sim::collections::Sort;
-use crate::sim::{NodeSnapshot, ProcessState};
+use super::{NodeCards, first_fitting, right_aligned};
+use crate::sim::{LogRow, NodeSnapshot, ProcessState};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -12,119 +25,156 @@ use crate::tui::widgets::theme::StyleRole;
 const LAG_THRESHOLD: u64 = 4;
 /// The maximum number of log entries shown in a node's card.
 const ENTRIES_MAX: usize = 12;
+/// The least room in which a card shows the terms of its entries.
+const TERMS_MIN_WIDTH: usize = 21;
 
-/// Returns how much of a node's log counts. A leader of an old term can go on appending, but only
-/// what it has committed is sure to last.
-pub(super) fn counted_length(node: &NodeSnapshot, leader: Option<&NodeSnapshot>) -> u64 {
+/// Returns the length of a node's log, without a stale leader's uncommitted entries. A leader of an
+/// old term can go on appending, but only what it has committed is sure to last.
+pub(super) fn effective_length(node: &NodeSnapshot, leader: Option<&NodeSnapshot>) -> u64 {
     let status = node.glance;
-    let is_stale =
-        status.role.is_alone() && leader.is_some_and(|it| it.glance.epoch > status.epoch);
+    let is_stale = claims_sole_leadership(node)
+        && leader.is_some_and(|leader| leader.glance.epoch > status.epoch);
     if is_stale { status.decided } else { status.length }
 }
 
 /// Returns the length of the current leader's log, which the others will copy. Without one, it is
 /// that of the longest log, not counting what rival leaders have yet to commit.
 pub(super) fn reference_length(nodes: &[NodeSnapshot], leader: Option<&NodeSnapshot>) -> u64 {
-    if let Some(leader) = leader.filter(|it| it.glance.role.is_alone()) {
+    if let Some(leader) = leader
+        && claims_sole_leadership(leader)
+    {
         return leader.glance.length;
     }
-    let length = |node: &NodeSnapshot| {
-        let is_rival = node.life == ProcessState::Up && node.glance.role.is_alone();
+    let lengths = nodes.iter().map(|node| {
+        let is_rival = node.life == ProcessState::Up && claims_sole_leadership(node);
         if is_rival { node.glance.decided } else { node.glance.length }
-    };
-    nodes.iter().map(length).max().unwrap_or(0)
+    });
+    lengths.max().unwrap_or(0)
 }
 
-/// The inner width from which a card has room for the terms of its entries.
-const TERMS_FROM: usize = 21;
+/// Returns whether a node has a role that only one node may have at a time.
+const fn claims_sole_leadership(node: &NodeSnapshot) -> bool {
+    node.glance.role.is_alone()
+}
 
-impl Nodes<'_> {
-    /// Returns the end of a node's own log, and a line beneath it that brackets the entries of each
-    /// term, if there are several.
-    pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Spans; 2]> {
-        let (run, length) = (self.summary.moment, node.glance.length);
-        let is_whole = counted_length(node, self.leader) == length;
-        (room >= TERMS_FROM && is_whole && run.session.facts().replicates_log).then_some(())?;
-        let behind = self.reference_length.saturating_sub(counted_length(node, self.leader));
-        let missing = (self.reference_length.saturating_sub(length) as usize).min(ENTRIES_MAX / 2);
-        let mut entries = run.session.inspect(node.address, ENTRIES_MAX - missing)?.report.log;
-        entries.order_by_key(|entry| entry.slot);
-        // One term needs no bracket, and would be taken for the node's own.
-        entries.windows(2).any(|pair| pair[0].epoch != pair[1].epoch).then_some(())?;
-        let is_up = node.life == ProcessState::Up;
-        let mut terms = vec![(StyleRole::Muted, format!("{} ", run.words().epoch))];
-        let mut log = vec![(StyleRole::Muted, format!("{:1$}", "log", width(&terms)))];
-        for group in entries.chunk_by(|one, next| one.epoch == next.epoch) {
-            let term = group[0].epoch.to_string();
-            let cells = group.len().max(term.len() + 1);
-            log.extend(group.iter().map(|entry| match (entry.decided, is_up) {
-                (true, true) => (StyleRole::Leader, "■".to_owned()),
-                (true, false) => (StyleRole::Muted, "■".to_owned()),
-                (false, _) => (StyleRole::Text, "□".to_owned()),
-            }));
-            log.push((StyleRole::Muted, " ".repeat(cells - group.len())));
-            let rule = "─".repeat(cells.saturating_sub(term.len() + 2));
-            let end = if cells > term.len() + 1 { "╯" } else { "" };
-            let bracket = |text: String| (StyleRole::Border, text);
-            terms.extend([bracket("╰".to_owned()), (StyleRole::Muted, term), bracket(rule + end)]);
-        }
-        let style =
-            if is_up && behind >= LAG_THRESHOLD { StyleRole::Error } else { StyleRole::Muted };
-        log.push((style, "·".repeat(missing)));
-        (!entries.is_empty() && append_right(&mut log, &length.to_string(), room, style))
-            .then_some([log, terms])
-    }
-
-    /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
-    /// and `·` is an entry that only other nodes have.
+impl NodeCards<'_> {
+    /// Returns one line about a node's log, or about its counter if the protocol has no log.
     pub(super) fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let (terms, status) = (self.summary.moment.words(), node.glance);
-        if terms.length.is_empty() {
+        // The protocol's word for `glance.length`. It is empty if there is nothing to show.
+        let name = self.run.words().length;
+        if name.is_empty() {
             return None;
         }
-        let is_log = self.summary.moment.session.facts().replicates_log;
-        let counted = counted_length(node, self.leader);
-        if is_log && counted < status.length {
-            let open = status.length - counted;
-            let wordings =
-                [format!("log {counted}, {open} uncommitted"), format!("{open} uncommitted")];
-            let wordings = [&wordings[0], &wordings[1], &format!("log {counted}")[..]];
-            return first_fitting(&wordings, room, StyleRole::Error);
+        let length = node.glance.length;
+        let length_text = length.to_string();
+        let mut line = vec![(StyleRole::Muted, format!("{name} "))];
+        if !self.run.session.facts().replicates_log {
+            line.push(right_aligned(&line, &length_text, room, StyleRole::Muted)?);
+            return Some(line);
         }
-        let length = status.length.to_string();
-        let label = format!("{} ", terms.length);
-        let cells = room.saturating_sub(label.width() + length.width() + 1).min(ENTRIES_MAX);
-        let mut line = vec![(StyleRole::Muted, label)];
-        let last = self.reference_length.max(status.length);
-        let behind = last - status.length;
-        let is_lagging = is_log && behind >= LAG_THRESHOLD;
-        if is_log && behind >= cells as u64 && behind > 0 {
-            // The card shows only the last `cells` entries of the reference log, and this node has
-            // none of them. Show text such as "log 40 behind" instead.
-            let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
-            let style =
-                if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
-            return first_fitting(
-                &[&wordings[0], &wordings[1], &format!("log {length}")],
-                room,
-                style,
-            );
+
+        let effective = effective_length(node, self.leader);
+        if effective < length {
+            return stale_leader_line(effective, length - effective, room);
         }
-        if is_log {
-            let first = last.saturating_sub(cells as u64) + 1;
-            let committed =
-                if node.life == ProcessState::Up { StyleRole::Leader } else { StyleRole::Muted };
-            line.extend((first..=last).map(|index| match index {
-                _ if index > status.length => (StyleRole::Border, "·".to_owned()),
-                _ if index > status.decided => (StyleRole::Text, "□".to_owned()),
-                _ => (committed, "■".to_owned()),
-            }));
+
+        // The card shows the last `window` positions of the reference log: as many as fit between
+        // the name and the number. If the node has none of them, say in words how far behind it is.
+        let window = room.saturating_sub(width(&line) + length_text.width() + 1).min(ENTRIES_MAX);
+        let last = self.reference_length.max(length);
+        let behind = last - length;
+        if behind >= window as u64 && behind > 0 {
+            return far_behind_line(node, behind, room);
         }
-        let style = if is_lagging && node.life == ProcessState::Up {
-            StyleRole::Error
-        } else {
-            StyleRole::Muted
-        };
-        append_right(&mut line, &length, room, style).then_some(line)
+
+        let first = last.saturating_sub(window as u64) + 1;
+        for index in first..=last {
+            line.push(if index > length {
+                (StyleRole::Border, "·".to_owned())
+            } else {
+                entry_glyph(node, index <= node.glance.decided)
+            });
+        }
+        line.push(right_aligned(&line, &length_text, room, length_style(node, behind))?);
+        Some(line)
     }
+
+    /// Returns the end of a node's log, and a line beneath it that brackets the entries of each
+    /// term. Returns `None` if they do not fit, or if there is only one term.
+    pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Spans; 2]> {
+        let session = self.run.session;
+        let length = node.glance.length;
+        let has_stale_entries = effective_length(node, self.leader) != length;
+        if room < TERMS_MIN_WIDTH || has_stale_entries || !session.facts().replicates_log {
+            return None;
+        }
+
+        let behind = self.reference_length.saturating_sub(length);
+        // Missing entries take at most half of the positions, so that the node's own stay visible.
+        let missing = (behind as usize).min(ENTRIES_MAX / 2);
+        let mut entries = session.inspect(node.address, ENTRIES_MAX - missing)?.report.log;
+        entries.sort_by_key(|entry| entry.slot);
+        // A single term needs no bracket, and would be mistaken for the node's current term.
+        if entries.iter().map(|entry| entry.epoch).all_equal() {
+            return None;
+        }
+
+        let mut terms = vec![(StyleRole::Muted, format!("{} ", self.run.words().epoch))];
+        let mut log = vec![(StyleRole::Muted, format!("{:1$}", "log", width(&terms)))];
+        for term_entries in entries.chunk_by(|entry, next| entry.epoch == next.epoch) {
+            let bracket = term_bracket(term_entries);
+            log.extend(term_entries.iter().map(|entry| entry_glyph(node, entry.decided)));
+            // If the bracket is wider than its entries, pad the entries to keep the two lines
+            // aligned.
+            log.push((StyleRole::Muted, " ".repeat(width(&bracket) - term_entries.len())));
+            terms.extend(bracket);
+        }
+
+        let style = length_style(node, behind);
+        log.push((style, "·".repeat(missing)));
+        log.push(right_aligned(&log, &length.to_string(), room, style)?);
+        Some([log, terms])
+    }
+}
+
+fn stale_leader_line(committed: u64, uncommitted: u64, room: usize) -> Option<Spans> {
+    let log = format!("log {committed}");
+    let pending = format!("{uncommitted} uncommitted");
+    first_fitting(&[&format!("{log}, {pending}"), &pending, &log], room, StyleRole::Error)
+}
+
+/// Describes a node that has none of the entries that the card would show: `log 40 behind`.
+fn far_behind_line(node: &NodeSnapshot, behind: u64, room: usize) -> Option<Spans> {
+    let wordings = [
+        format!("log {behind} entries behind"),
+        format!("log {behind} behind"),
+        format!("log {}", node.glance.length),
+    ];
+    let style = if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
+    first_fitting(&wordings.each_ref().map(String::as_str), room, style)
+}
+
+fn entry_glyph(node: &NodeSnapshot, is_committed: bool) -> (StyleRole, String) {
+    if !is_committed {
+        return (StyleRole::Text, "□".to_owned());
+    }
+    let style = if node.life == ProcessState::Up { StyleRole::Leader } else { StyleRole::Muted };
+    (style, "■".to_owned())
+}
+
+/// Returns the style of a log's length, which is highlighted if a running node lags.
+fn length_style(node: &NodeSnapshot, behind: u64) -> StyleRole {
+    let is_lagging = node.life == ProcessState::Up && behind >= LAG_THRESHOLD;
+    if is_lagging { StyleRole::Error } else { StyleRole::Muted }
+}
+
+/// Returns a bracket such as `╰2──╯` for the entries of one term. It is as wide as they are, unless
+/// the number needs more.
+fn term_bracket(entries: &[LogRow]) -> [(StyleRole, String); 3] {
+    let term = entries[0].epoch.to_string();
+    let end = match entries.len().saturating_sub(1 + term.len()) {
+        0 => String::new(),
+        columns => format!("{}╯", "─".repeat(columns - 1)),
+    };
+    [(StyleRole::Border, "╰".to_owned()), (StyleRole::Muted, term), (StyleRole::Border, end)]
 }

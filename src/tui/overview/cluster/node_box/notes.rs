@@ -1,138 +1,217 @@
-//! The lines of a node's card that appear only when something is unusual.
+//! The lines of a node's card that appear only when something is unusual, such as a long queue, a
+//! transaction in doubt or a skewed clock.
+//!
+//! Each function returns `None` if its line does not apply. All but `queue` also do if the line does
+//! not fit in `room` columns.
+//!
+//! A *card* is a node's box in the picture of a cluster. It shows either the node's log or, if
+//! `has_facts`, lines from the protocol's own diagram. `node.glance` is the status that the node
+//! reports.
 
-use super::{Nodes, append_right, first_fitting};
+use super::{NodeCards, PADDING, first_fitting, right_aligned};
 use crate::english;
 use crate::lab::assessment::{BACKLOG_MIN, FaultEffect};
 use crate::oracles::Subject;
-use crate::sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role};
-use crate::tui::widgets::event_glyphs::span;
+use crate::sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role, Span};
+use crate::tui::widgets::event_glyphs::span as format_span;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The length from which the queue of a node with a fault is shown. Others show only a backlog.
+/// The least length at which the queue of a node with a fault is shown. Others need `BACKLOG_MIN`.
 const QUEUE_MIN: usize = 2;
 /// The length at which an unbounded queue fills its bar.
 const QUEUE_FULL: usize = 256;
+/// The smallest clock offset that is shown.
+const CLOCK_OFFSET_MIN: Span = Span::millis(1);
 
-impl Nodes<'_> {
+impl NodeCards<'_> {
+    /// Lists what is unusual about a node, most important first.
+    pub(super) fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Spans> {
+        let notes = [
+            self.queue(node, room),
+            self.lag(node, room),
+            self.conflicting_value(node, room),
+            self.in_doubt(node, room),
+            self.pending_writes(node, room),
+            self.outdated_role(node, room),
+            self.clock_offset(node, room),
+            self.version(node, room),
+        ];
+        notes.into_iter().flatten().collect()
+    }
+
     /// Returns a bar that grows with a node's queue. It grows quickly at first, so that a short
     /// queue can be seen growing too.
     fn queue(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let is_backlog = node.inbox >= BACKLOG_MIN;
-        (is_backlog || node.inbox >= QUEUE_MIN && self.fault(node).is_some()).then_some(())?;
-        let service = self.summary.moment.session.scenario().service.as_ref();
-        let full = service.map_or(QUEUE_FULL, |it| it.queue as usize).max(node.inbox);
-        let (length, style) =
-            (node.inbox.to_string(), if is_backlog { StyleRole::Error } else { StyleRole::Text });
-        let cells = room.saturating_sub("queue ".len() + length.len().max(2) + 1);
-        let bar = (cells as f32 * (node.inbox as f32 / full as f32).sqrt()).ceil() as usize;
-        let mut line = vec![(style, "queue ".to_owned()), (style, "■".repeat(bar.min(cells)))];
-        let plain = vec![(style, format!("queue {length}"))];
-        Some(if append_right(&mut line, &length, room, style) { line } else { plain })
+        let length = node.inbox;
+        let is_backlog = length >= BACKLOG_MIN;
+        let is_notable = is_backlog || (length >= QUEUE_MIN && self.fault(node).is_some());
+        if !is_notable {
+            return None;
+        }
+
+        let service = self.run.session.scenario().service.as_ref();
+        let capacity = service.map_or(QUEUE_FULL, |service| service.queue as usize).max(length);
+        let number = length.to_string();
+        // Reserve at least two digits and a gap, so that the bar keeps its scale from 9 to 10.
+        let bar_width = room.saturating_sub("queue ".len() + number.len().max(2) + 1);
+        let filled = (bar_width as f32 * (length as f32 / capacity as f32).sqrt()).ceil() as usize;
+
+        let style = if is_backlog { StyleRole::Error } else { StyleRole::Text };
+        let mut line =
+            vec![(style, "queue ".to_owned()), (style, "■".repeat(filled.min(bar_width)))];
+        match right_aligned(&line, &number, room, style) {
+            Some(end) => line.push(end),
+            // There is no room for a bar.
+            None => line = vec![(style, format!("queue {number}"))],
+        }
+        Some(line)
     }
 
+    /// Says how far a node is behind the most advanced ones: `2 blocks behind`.
     fn lag(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let frontier = self.diagram?.frontier.as_ref().filter(|_| node.life == ProcessState::Up)?;
-        let lag = *frontier.lags.get(node.address.index()).filter(|it| **it > 0)?;
-        let wordings =
-            [english::count(lag, frontier.unit), lag.to_string()].map(|it| format!("{it} behind"));
-        // In a healthy cluster too, one node is the last to decide.
+        let frontier = self.diagram?.frontier.as_ref()?;
+        let lag = *frontier.lags.get(node.address.index())?;
+        if lag == 0 || node.life != ProcessState::Up {
+            return None;
+        }
+        let long = format!("{} behind", english::count(lag, frontier.unit));
+        // A lag of one is not an error, because even in a healthy cluster some node is the last to
+        // decide.
         let style = if lag > 1 { StyleRole::Error } else { StyleRole::Text };
-        first_fitting(&[&wordings[0], &wordings[1]], room, style)
+        first_fitting(&[&long, &format!("{lag} behind")], room, style)
     }
 
-    /// Returns a node's zone and version, if an open question may turn on what nodes share.
-    pub(super) fn failure_domains(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let run = self.summary.moment;
-        let place = run.scene.places.get(node.address.index()).filter(|it| !it.zone.is_empty())?;
-        (self.is_question_open && run.session.scenario().versions.is_some()).then_some(())?;
-        let wordings = [", version ", ", v", " v"]
-            .map(|it| format!("zone {}{it}{}", place.zone, place.version));
-        first_fitting(&wordings.each_ref().map(String::as_str), room, StyleRole::Text)
+    /// Names the value that a node got from a Byzantine node that equivocates. Applies only to
+    /// cards that show a log.
+    fn conflicting_value(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        if self.has_facts() {
+            return None;
+        }
+        let conflict = self.summary.equivocation()?;
+        let value = conflict.received.get(&node.address)?;
+        // Once the logs have diverged, name the entry at which the node got the value.
+        let long = if self.summary.is_forked() {
+            format!("entry {}: {value}", conflict.sequence_number)
+        } else {
+            format!("was sent {value}")
+        };
+        // The two colours only tell the values apart. The first node's value need not be the
+        // correct one.
+        let matches_first_node = conflict.received.values().next() == Some(value);
+        let style = if matches_first_node { StyleRole::Leader } else { StyleRole::Error };
+        first_fitting(&[&long, &format!("got {value}"), value], room, style)
     }
 
-    /// Says when a node crashed, or how often. That tells one cause from several, and from a crash loop.
-    pub(super) fn crashes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let records = self.summary.moment.session.newest_records();
-        let mut crashes = records.filter(|it| {
-            it.who == Some(node.address) && matches!(it.what, EventKind::Life(ProcessState::Down))
+    /// Marks a participant that has voted in a transaction and does not know its outcome.
+    fn in_doubt(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        if node.life != ProcessState::Up || self.has_facts() {
+            return None;
+        }
+        let active_findings = self.run.standing;
+        let is_in_doubt = active_findings.iter().any(|finding| {
+            finding.property == "in doubt" && finding.subject == Subject::Node(node.address)
         });
-        let at = span(crashes.next()?.at.since(Instant::ZERO));
-        let wordings = match crashes.count() + 1 {
-            1 => [format!("crashed at {at}"), format!("at {at}")],
+        if is_in_doubt { first_fitting(&["in doubt"], room, StyleRole::Error) } else { None }
+    }
+
+    /// Counts the disk writes that a fault keeps from being synced.
+    fn pending_writes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let effect = FaultEffect::from_fault(self.fault(node)?);
+        if effect != FaultEffect::PendingWrites || node.unsynced == 0 {
+            return None;
+        }
+        let long = format!("{} pending", english::count(node.unsynced, "write"));
+        first_fitting(&[&long, &format!("{} pending", node.unsynced)], room, StyleRole::Error)
+    }
+
+    /// Gives the last role of a crashed or paused node, or the old leader that a follower still
+    /// follows.
+    fn outdated_role(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let role = node.glance.role;
+        let name = self.run.words().role(role);
+        match node.life {
+            ProcessState::Down if role.leads() => {
+                first_fitting(&[&format!("was {name}")], room, StyleRole::Muted)
+            }
+            ProcessState::Down => None,
+            // A paused node's role could reveal the answer to a lesson's question.
+            ProcessState::Paused if self.is_question_open => None,
+            ProcessState::Paused if role.leads() && !self.is_leader(node) => {
+                first_fitting(&[&format!("stale {name}")], room, StyleRole::Error)
+            }
+            ProcessState::Paused => first_fitting(&[name], room, StyleRole::Muted),
+            ProcessState::Up => self.followed_old_leader(node, room),
+        }
+    }
+
+    fn followed_old_leader(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let followed = node.glance.leader?;
+        let current = self.leader?.address;
+        if node.glance.role != Role::Follower || followed == current || followed == node.address {
+            return None;
+        }
+        let short = format!("follows {followed}");
+        first_fitting(&[&format!("still {short}"), &short], room, StyleRole::Error)
+    }
+
+    /// Shows by how much a node's clock is ahead or behind, if the node has a fault.
+    fn clock_offset(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let offset = Span(node.clock_offset_us.unsigned_abs());
+        if offset < CLOCK_OFFSET_MIN || self.fault(node).is_none() {
+            return None;
+        }
+        let sign = if node.clock_offset_us < 0 { '-' } else { '+' };
+        first_fitting(&[&format!("clock {sign}{}", format_span(offset))], room, StyleRole::Error)
+    }
+
+    /// Names a node's software version, if the scenario assigns versions.
+    fn version(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        if !self.has_versions() {
+            return None;
+        }
+        let version = &self.run.scene.places.get(node.address.index())?.version;
+        first_fitting(
+            &[&format!("version {version}"), &format!("v{version}")],
+            room,
+            StyleRole::Text,
+        )
+    }
+
+    fn has_versions(&self) -> bool {
+        self.run.session.scenario().versions.is_some()
+    }
+
+    /// Returns a node's zone, version and crashes, from which the learner can work out what the
+    /// failed nodes have in common. Applies only while a lesson's question is open, in a scenario
+    /// with both zones and versions.
+    pub(super) fn correlation_clues(&self, node: &NodeSnapshot, room: usize) -> Option<Vec<Spans>> {
+        let location = self.run.scene.places.get(node.address.index())?;
+        if !self.is_question_open || !self.has_versions() || location.zone.is_empty() {
+            return None;
+        }
+        let wordings = [", version ", ", v", " v"]
+            .map(|separator| format!("zone {}{separator}{}", location.zone, location.version));
+        let domains =
+            first_fitting(&wordings.each_ref().map(String::as_str), room, StyleRole::Text)?;
+
+        let mut lines = vec![domains];
+        lines.extend(self.crashes(node, room + PADDING));
+        Some(lines)
+    }
+
+    /// Says when a node crashed, or how often. That distinguishes one common cause from several
+    /// independent ones, and from a crash loop.
+    fn crashes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let mut crashes = self.run.session.newest_records().filter(|record| {
+            record.who == Some(node.address)
+                && matches!(record.what, EventKind::Life(ProcessState::Down))
+        });
+        let latest = format_span(crashes.next()?.at.since(Instant::ZERO));
+        let [long, short] = match crashes.count() + 1 {
+            1 => [format!("crashed at {latest}"), format!("at {latest}")],
             count => [format!("crashed {count} times"), format!("{count} crashes")],
         };
-        first_fitting(&[&wordings[0], &wordings[1]], room + 2, StyleRole::Text)
-    }
-
-    /// Lists what is unusual about a node, most important first.
-    pub(super) fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Spans> {
-        let mut notes = Vec::from_iter(self.queue(node, room));
-        notes.extend(self.lag(node, room));
-        let mut note = |wordings: &[&str], style: StyleRole| {
-            notes.extend(first_fitting(wordings, room, style));
-        };
-        let (role, terms) = (node.glance.role, self.summary.moment.words());
-        if let Some(conflict) = self.summary.equivocation().filter(|_| !self.has_facts())
-            && let Some(value) = conflict.received.get(&node.address)
-        {
-            let entry = format!("entry {}: {value}", conflict.sequence_number);
-            let long = if self.summary.is_forked() { entry } else { format!("was sent {value}") };
-            let is_first = conflict.received.values().next() == Some(value);
-            let style = if is_first { StyleRole::Leader } else { StyleRole::Error };
-            note(&[&long, &format!("got {value}"), value], style);
-        }
-        let is_own = |subject| subject == Subject::Node(node.address);
-        let mut findings = self.summary.moment.standing.iter();
-        if node.life == ProcessState::Up
-            && !self.has_facts()
-            && findings.any(|it| it.property == "in doubt" && is_own(it.subject))
-        {
-            note(&["in doubt"], StyleRole::Error);
-        }
-        if self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::PendingWrites)
-            && node.unsynced > 0
-        {
-            let writes = english::count(node.unsynced, "write");
-            note(
-                &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
-                StyleRole::Error,
-            );
-        }
-        let follows = node.glance.leader.filter(|leader| *leader != node.address);
-        match (node.life, follows, self.leader) {
-            (ProcessState::Down, ..) if role.leads() => {
-                note(&[&format!("was {}", terms.role(role))], StyleRole::Muted);
-            }
-            (ProcessState::Paused, ..)
-                if role.leads() && !self.is_question_open && !self.is_leader(node) =>
-            {
-                note(&[&format!("stale {}", terms.role(role))], StyleRole::Error);
-            }
-            (ProcessState::Paused, ..) if !self.is_question_open => {
-                note(&[terms.role(role)], StyleRole::Muted);
-            }
-            (ProcessState::Up, Some(old), Some(leader))
-                if old != leader.address && role == Role::Follower =>
-            {
-                note(
-                    &[&format!("still follows {old}"), &format!("follows {old}")],
-                    StyleRole::Error,
-                );
-            }
-            _ => {}
-        }
-        if node.clock_offset_us.abs() >= 1_000 && self.fault(node).is_some() {
-            let sign = if node.clock_offset_us < 0 { '-' } else { '+' };
-            let offset = span(crate::sim::Span(node.clock_offset_us.unsigned_abs()));
-            note(&[&format!("clock {sign}{offset}")], StyleRole::Error);
-        }
-        let run = self.summary.moment;
-        let place = run.scene.places.get(node.address.index());
-        if let Some(place) = place.filter(|_| run.session.scenario().versions.is_some()) {
-            let wordings = ["version ", "v"].map(|label| format!("{label}{}", place.version));
-            note(&[&wordings[0], &wordings[1]], StyleRole::Text);
-        }
-        notes
+        first_fitting(&[&long, &short], room, StyleRole::Text)
     }
 }

@@ -1,59 +1,66 @@
-//! The message that the headline cites. It stays as an arrow for as long as the sentence does.
+//! The message that the headline *cites* as evidence for a violation, such as the response to a
+//! stale read. It stays in the picture as an arrow for as long as the headline does.
+//!
+//! The *headline* is the overview's short summary of the run. A `Packet` is a message as it is
+//! drawn, between two *cards*, the boxes of nodes or clients. `traffic` serves a paused picture,
+//! and `add_to` a moving one, which follows one *topic*, such as a write or an election.
 
-use super::super::Frame;
-use super::look::{Look, Trouble};
-use super::{CardOf, Traffic};
+use super::look::{Impairment, Message, Visible};
+use super::{CardOf, Frame, Traffic};
 use crate::lab::Session;
 use crate::lab::text::message_label::with_value;
 use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
 use crate::narration::walkthrough::Citation;
-use crate::tui::widgets::stage::{Ink, Packet};
+use crate::tui::widgets::stage::{Colours, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
+/// Returns a still picture that has only the cited message, if there is one.
+pub(super) fn traffic(frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Traffic> {
+    let citation = frame.summary.citations.last()?;
+    let packet = arrow(frame, card_of, citation)?;
+    let path = citation.message()?;
+    let name = message_name(frame.session(), citation, &path);
+    let sentence = format!("{} sent \"{name}\" to {}.", path.from, path.to);
+    Some(Traffic { packets: vec![packet], sentence: Some(sentence), ..Traffic::default() })
+}
+
+/// Adds the cited message to those in motion, in place of any others between the same two cards.
+/// Does nothing once the lab has gone on to another topic.
+pub(super) fn add_to(packets: &mut Vec<Packet>, frame: &Frame<'_>, card_of: CardOf<'_>) {
+    let Some(citation) = frame.summary.citations.last() else { return };
+    let cited_topic = citation.topic(frame.session());
+    if frame.summary.shot().is_some_and(|shot| Some(shot.topic()) != cited_topic) {
+        return;
+    }
+    let Some(cited) = arrow(frame, card_of, citation) else { return };
+    let ends = [cited.from, cited.to];
+    packets.retain(|other| !ends.contains(&other.from) || !ends.contains(&other.to));
+    packets.insert(0, cited);
+}
+
+fn arrow(frame: &Frame<'_>, card_of: CardOf<'_>, citation: &Citation) -> Option<Packet> {
+    let path = citation.message()?;
+    let message = Message::of(frame, path);
+    let mut packet = Visible { message, progress: 1.0, is_whole: true }.packet(frame, card_of)?;
+    // A forged message already has its own colours and labels.
+    if message.impairment == Impairment::Forged {
+        return Some(packet);
+    }
+
+    let mut style = StyleRole::Failure;
+    if let Citation::StaleWrite { epoch, .. } = citation {
+        let name = message_name(frame.session(), citation, &path);
+        packet.labels = vec![name, format!("epoch {epoch}")];
+        style = StyleRole::Error;
+    }
+    // Without `names`, the legend does not list the message.
+    Some(Packet { names: Vec::new(), colours: Colours { line: style, label: style }, ..packet })
+}
+
+/// Names the cited message. The name of a stale write includes its value and its epoch.
 fn message_name(session: &Session, citation: &Citation, path: &MessagePath) -> String {
     let name = path.word(session);
     let Citation::StaleWrite { epoch, .. } = citation else { return name };
-    format!("{}, epoch {epoch}", with_value(&name, session.carried_name(path.sent).as_deref()))
-}
-
-fn arrow(frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Packet> {
-    let session = frame.summary.moment.session;
-    let citation = frame.summary.citations.last()?;
-    let path = citation.message()?;
-    let look = Look::of(frame, path);
-    let mut packet = look.packet(frame, (card_of(path.from)?, card_of(path.to)?), (1.0, true));
-    if look.trouble == Trouble::Forged {
-        return Some(packet);
-    }
-    let mut style = StyleRole::Failure;
-    if let Citation::StaleWrite { epoch, .. } = citation {
-        packet.labels = vec![message_name(session, citation, &path), format!("epoch {epoch}")];
-        style = StyleRole::Error;
-    }
-    Some(Packet { names: Vec::new(), ink: Ink { line: style, label: style }, ..packet })
-}
-
-impl Traffic {
-    /// Returns a still picture that has only the cited message, if there is one.
-    pub(super) fn of_cited(frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Traffic> {
-        let packet = arrow(frame, card_of)?;
-        let citation = frame.summary.citations.last()?;
-        let path = citation.message()?;
-        let name = message_name(frame.summary.moment.session, citation, &path);
-        let sentence = format!("{} sent \"{name}\" to {}.", path.from, path.to);
-        Some(Traffic { packets: vec![packet], sentence: Some(sentence), ..Traffic::default() })
-    }
-
-    /// Puts the cited message before those in motion, until the stage goes on to another topic.
-    pub(super) fn add_cited(&mut self, frame: &Frame<'_>, card_of: CardOf<'_>) {
-        let summary = frame.summary;
-        let topic = summary.citations.last().and_then(|last| last.topic(summary.moment.session));
-        if summary.shot().is_some_and(|shot| Some(shot.topic()) != topic) {
-            return;
-        }
-        let Some(cited) = arrow(frame, card_of) else { return };
-        let ends = [cited.from, cited.to];
-        self.packets.retain(|other| !ends.contains(&other.from) || !ends.contains(&other.to));
-        self.packets.insert(0, cited);
-    }
+    let value = session.carried_name(path.sent);
+    format!("{}, epoch {epoch}", with_value(&name, value.as_deref()))
 }

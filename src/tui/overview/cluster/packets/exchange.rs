@@ -1,150 +1,227 @@
-//! The exchanges between nodes that a still picture can show.
+//! Chooses the messages between nodes that a still picture shows.
 //!
 //! The arrows of several senders cross each other, and those of several moments contradict each
-//! other. So they are chosen as whole exchanges, whose arrows all begin or all end at one node.
+//! other. So they are chosen as whole *exchanges*, whose arrows all begin or all end at one node,
+//! the *hub*. A leader's heartbeats are one exchange, and the acks to it are another.
+//!
+//! `recent` lists the candidates, and `choose` groups them into exchanges, ranks those, and keeps
+//! as many as the `ArrowBudget` allows. A message is *impaired* if a fault has forged, dropped or
+//! delayed it. A picture is *still* while playback is paused or animations are off.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::Frame;
-use super::look::{Look, Trouble};
-use super::{LOOKBACK, Room, ago, is_between_nodes};
+use super::look::Message;
+use super::{ArrowBudget, Frame, LOOKBACK, ago, is_between_nodes, is_selected};
 use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, Span};
 
-/// For how long a message that a fault has hit stays in a still picture: two heartbeats.
-const LATELY: Span = Span::millis(110);
+/// For how long a lost, late or forged message stays in a still picture: two heartbeats.
+const IMPAIRED_LIFETIME: Span = Span::millis(110);
 
 /// The messages of one kind that one node has sent at once, or has been sent by several others.
 #[derive(Clone, Debug)]
 pub(super) struct Exchange {
     pub hub: Address,
     pub is_outgoing: bool,
-    /// One for each of the other nodes, in their order.
-    pub messages: Vec<Look>,
+    /// One for each of the other nodes, in the order of their addresses.
+    pub messages: Vec<Message>,
+}
+
+/// How much an exchange is worth showing. Greater is better, and earlier fields count first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[expect(clippy::struct_excessive_bools, reason = "each is one criterion of a sort key")]
+struct Rank {
+    has_selected_event: bool,
+    has_forged: bool,
+    has_impaired: bool,
+    size: usize,
+    is_outgoing: bool,
+    is_all_impaired: bool,
+    is_hub_selected: bool,
+    is_hub_leader: bool,
+    /// Set only for a failure detector. Its members all send all the time, so prefer the hub with
+    /// the lowest address. Otherwise the newest message would decide, and the picture would keep
+    /// changing.
+    detector_hub: Option<Reverse<Address>>,
+    last_sent_at: Option<Instant>,
 }
 
 impl Exchange {
-    pub fn is_hit(&self) -> bool {
-        self.messages.iter().any(|it| it.trouble != Trouble::None)
+    /// Returns whether a fault has affected any of its messages.
+    pub fn has_impaired(&self) -> bool {
+        self.messages.iter().any(Message::is_impaired)
     }
 
-    fn is_all_hit(&self) -> bool {
-        self.messages.iter().all(|it| it.trouble != Trouble::None)
+    pub fn has_forged(&self) -> bool {
+        self.messages.iter().any(Message::is_forged)
     }
 
-    /// Returns whether its arrows are only stubs, which leave the stage to others.
-    fn is_stopped(&self, frame: &Frame<'_>) -> bool {
-        self.is_outgoing && self.messages.iter().all(|it| it.dies_early(frame))
+    fn is_all_impaired(&self) -> bool {
+        self.messages.iter().all(Message::is_impaired)
     }
 
-    /// Returns the order of exchanges: first that of the event that the user has stepped to, then
-    /// those that show a fault, then the largest, then the selected node's or the leader's.
-    fn rank(&self, frame: &Frame<'_>) -> impl Ord + use<> {
-        let paths = || self.messages.iter().map(|it| it.path);
-        let event = frame.options.event;
-        let is_selected =
-            paths().any(|it| event.is_some_and(|_| [Some(it.sent), it.ended()].contains(&event)));
-        let is_forged = self.messages.iter().any(|it| it.trouble == Trouble::Forged);
-        let hub = frame.summary.moment.scene.nodes.get(self.hub.index());
-        let leads = hub.is_some_and(|node| node.glance.role.leads());
-        // Among equals that send all the time, the picture stays with one.
-        let is_steady = frame.summary.assessment.cluster.only_detects;
-        let order = (is_steady.then_some(Reverse(self.hub)), paths().map(|it| it.sent_at).max());
-        let shape = (self.messages.len(), self.is_outgoing, self.is_all_hit());
-        Reverse((
-            is_selected,
-            is_forged,
-            self.is_hit(),
-            shape,
-            frame.target == Some(self.hub),
-            leads,
-            order,
-        ))
+    /// Returns whether all its messages are dropped near the hub. Such short arrows leave room for
+    /// more.
+    fn is_blocked(&self, frame: &Frame<'_>) -> bool {
+        self.is_outgoing && self.messages.iter().all(|message| message.is_dropped_early(frame))
     }
-}
 
-/// Lists the messages between nodes that are in flight, or were part of the last exchange, or have
-/// been hit by a fault lately. They are in the order in which they were sent.
-pub(super) fn recent(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Look> {
-    let (summary, run, now) = (frame.summary, frame.summary.moment, frame.summary.moment.scene.now);
-    let paths = || paths.iter().filter(|it| is_between_nodes(it));
-    let end = |path: &MessagePath| path.ended_at().unwrap_or(now);
-    let window = frame.options.glow.max(run.session.scenario().network.longest_latency());
-    let last_exchange = ago(paths().map(end).max().unwrap_or(now), window);
-    let healed = summary.assessment.faults.iter().filter_map(|fault| fault.healed).max();
-    let lately = ago(now, if summary.assessment.cluster.only_detects { LOOKBACK } else { LATELY });
-    let lately = lately.max(healed.unwrap_or_default()).min(last_exchange);
-    let injected = run.faults.last().map(|(fault, _)| fault.at);
-    // What a node has sent to several others counts for as long as any of it does. Part of it would
-    // suggest that the rest was not sent.
-    let broadcast = |path: &MessagePath| (path.from, path.detail.kind.name, path.sent_at);
-    let counts = |path: &&MessagePath| {
-        end(path) >= last_exchange
-            || end(path) >= lately && Look::of(frame, **path).trouble != Trouble::None
-    };
-    let kept: BTreeSet<_> = paths().filter(counts).map(broadcast).collect();
-    let looks = paths().filter(|it| kept.contains(&broadcast(it))).map(|it| Look::of(frame, *it));
-    // What arrived before a fault would seem to defy it.
-    let is_outdated = |it: &Look| it.path.ended_at().is_some_and(|at| Some(at) <= injected);
-    looks.filter(|it| it.trouble != Trouble::None || !is_outdated(it)).collect()
-}
+    /// Lists the sender and receiver of each message.
+    fn links(&self) -> impl Iterator<Item = (Address, Address)> {
+        self.messages.iter().map(|message| (message.path.from, message.path.to))
+    }
 
-/// Groups messages into exchanges, best first. A message can be in two: its sender's and its
-/// receiver's.
-fn all(frame: &Frame<'_>, messages: &[Look]) -> Vec<Exchange> {
-    let mut groups: BTreeMap<_, BTreeMap<Address, Look>> = BTreeMap::new();
-    let forged = messages.iter().filter(|it| it.trouble == Trouble::Forged);
-    let liars: BTreeSet<Address> = forged.map(|it| it.path.from).collect();
-    for look in messages {
-        let MessagePath { from, to, detail, sent_at, .. } = look.path;
-        let kind = detail.kind.name;
-        // A node sends each of its conflicting values at a different moment.
-        let sent_at = if liars.contains(&from) { Instant::ZERO } else { sent_at };
-        groups.entry((from, true, kind, sent_at)).or_default().insert(to, *look);
-        let incoming = groups.entry((to, false, kind, Instant::ZERO)).or_default();
-        // Of one sender's messages the newest is shown, unless only an older one shows the fault.
-        if incoming.get(&from).is_none_or(|old| look.trouble <= old.trouble) {
-            incoming.insert(from, *look);
+    fn rank(&self, frame: &Frame<'_>) -> Rank {
+        let hub = frame.scene().nodes.get(self.hub.index());
+        let is_failure_detector = frame.summary.assessment.cluster.is_failure_detector;
+        Rank {
+            has_selected_event: self
+                .messages
+                .iter()
+                .any(|message| is_selected(frame, &message.path)),
+            has_forged: self.has_forged(),
+            has_impaired: self.has_impaired(),
+            size: self.messages.len(),
+            is_outgoing: self.is_outgoing,
+            is_all_impaired: self.is_all_impaired(),
+            is_hub_selected: frame.target == Some(self.hub),
+            is_hub_leader: hub.is_some_and(|node| node.glance.role.leads()),
+            detector_hub: is_failure_detector.then_some(Reverse(self.hub)),
+            last_sent_at: self.messages.iter().map(|message| message.path.sent_at).max(),
         }
     }
-    let exchange = |((hub, is_outgoing, ..), messages): ((_, _, _, _), BTreeMap<_, _>)| Exchange {
-        hub,
-        is_outgoing,
-        messages: messages.into_values().collect(),
-    };
-    let mut all: Vec<Exchange> = groups.into_iter().map(exchange).collect();
-    all.order_by_cached_key(|it| it.rank(frame));
-    all
 }
 
-/// Chooses the best exchange, and as many others as there is room for.
-pub(super) fn choose(frame: &Frame<'_>, messages: &[Look], room: Room) -> Vec<Exchange> {
-    let (mut chosen, mut links) = (Vec::<Exchange>::new(), BTreeSet::new());
-    for mut exchange in all(frame, messages) {
-        // Messages that die on both sides of a wall would look like one that passes it.
-        if chosen.first().is_some_and(|first| first.is_stopped(frame))
-            && !matches!(room, Room::Arrows(_))
-        {
-            exchange.messages.retain(|it| !it.dies_early(frame));
+/// Lists the messages between nodes that are in flight, were part of the last exchange, or have
+/// recently been affected by a fault. They are in the order in which they were sent.
+pub(super) fn recent(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Message> {
+    let between_nodes = paths.iter().filter(|path| is_between_nodes(path));
+    let end_of = |path: &MessagePath| path.ended_at().unwrap_or(frame.now());
+
+    // The last exchange is what ended shortly before the newest message did: within the network's
+    // longest latency, or within `glow`, the least time for which a message is visible.
+    let last_end = between_nodes.clone().map(end_of).max().unwrap_or(frame.now());
+    let longest_latency = frame.session().scenario().network.longest_latency();
+    let last_exchange_start = ago(last_end, frame.options.glow.max(longest_latency));
+    let impaired_since = impaired_since(frame);
+    let is_recent = |path: &&MessagePath| {
+        end_of(path) >= last_exchange_start
+            || (end_of(path) >= impaired_since && Message::of(frame, **path).is_impaired())
+    };
+
+    // A broadcast is shown whole for as long as any of it is recent. Part of it would suggest that
+    // the rest was not sent.
+    let broadcast_of = |path: &MessagePath| (path.from, path.detail.kind.name, path.sent_at);
+    let broadcasts: BTreeSet<_> =
+        between_nodes.clone().filter(is_recent).map(broadcast_of).collect();
+    between_nodes
+        .filter(|path| broadcasts.contains(&broadcast_of(path)))
+        .map(|path| Message::of(frame, *path))
+        // A message that arrived before a fault would suggest that the fault has no effect.
+        .filter(|message| message.is_impaired() || !predates_newest_fault(frame, &message.path))
+        .collect()
+}
+
+/// Returns the time from which messages that a fault has affected are still shown. That is never
+/// before the last repair.
+fn impaired_since(frame: &Frame<'_>) -> Instant {
+    let assessment = &frame.summary.assessment;
+    let lifetime =
+        if assessment.cluster.is_failure_detector { LOOKBACK } else { IMPAIRED_LIFETIME };
+    let last_healed = assessment.faults.iter().filter_map(|fault| fault.healed).max();
+    ago(frame.now(), lifetime).max(last_healed.unwrap_or_default())
+}
+
+fn predates_newest_fault(frame: &Frame<'_>, path: &MessagePath) -> bool {
+    let Some((fault, _)) = frame.run().faults.last() else { return false };
+    path.ended_at().is_some_and(|end| end <= fault.at)
+}
+
+/// Chooses the best exchange, and as many others as there is room for. No two share a link.
+pub(super) fn choose(
+    frame: &Frame<'_>,
+    messages: &[Message],
+    budget: ArrowBudget,
+) -> Vec<Exchange> {
+    let mut chosen: Vec<Exchange> = Vec::new();
+    let mut used_links = BTreeSet::new();
+    for mut exchange in ranked_exchanges(frame, messages) {
+        // If the first exchange is dropped at a partition, leave out other messages that are
+        // dropped early, unless the picture is large. Two that stop on opposite sides of the
+        // partition's wall would look like one message that passes it.
+        let is_first_blocked = chosen.first().is_some_and(|first| first.is_blocked(frame));
+        if is_first_blocked && !matches!(budget, ArrowBudget::Arrows(_)) {
+            exchange.messages.retain(|message| !message.is_dropped_early(frame));
         }
-        let own = || exchange.messages.iter().map(|it| (it.path.from, it.path.to));
-        let is_wanted = match (room, &chosen[..]) {
+
+        let is_wanted = match (budget, &chosen[..]) {
+            // The best exchange is always shown.
             (_, []) => true,
-            (Room::OneExchange, _) => false,
-            (Room::Arrows(most), _) => links.len() + exchange.messages.len() <= most,
+            (ArrowBudget::OneExchange, _) => false,
+            (ArrowBudget::Arrows(most), _) => used_links.len() + exchange.messages.len() <= most,
             // Beside messages that get nowhere, show what the other nodes are doing.
-            (_, [first]) if first.is_stopped(frame) => {
-                exchange.hub != first.hub && !exchange.is_all_hit()
+            (_, [first]) if is_first_blocked => {
+                exchange.hub != first.hub && !exchange.is_all_impaired()
             }
-            (Room::OneHub, [first]) => exchange.hub == first.hub,
+            // Add the same hub's other exchange, such as the acks to its heartbeats.
+            (ArrowBudget::OneHub, [first]) => exchange.hub == first.hub,
             _ => false,
         };
-        if is_wanted && own().all(|link| !links.contains(&link)) {
-            links.extend(own());
+        if is_wanted && exchange.links().all(|link| !used_links.contains(&link)) {
+            used_links.extend(exchange.links());
             chosen.push(exchange);
         }
     }
     chosen
+}
+
+/// What the messages of one exchange have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ExchangeKey {
+    hub: Address,
+    is_outgoing: bool,
+    kind: &'static str,
+    /// Zero if the messages may have been sent at different times.
+    sent_at: Instant,
+}
+
+/// Groups messages into exchanges, best first. A message can be in two: its sender's and its
+/// receiver's.
+fn ranked_exchanges(frame: &Frame<'_>, messages: &[Message]) -> Vec<Exchange> {
+    let forged = messages.iter().filter(|message| message.is_forged());
+    let byzantine: BTreeSet<Address> = forged.map(|message| message.path.from).collect();
+
+    // The messages of each exchange, by the node at their other end.
+    let mut groups: BTreeMap<ExchangeKey, BTreeMap<Address, Message>> = BTreeMap::new();
+    for message in messages {
+        let MessagePath { from, to, detail, sent_at, .. } = message.path;
+        let kind = detail.kind.name;
+
+        // A Byzantine node sends each of its conflicting values at a different moment. Ignore the
+        // time, so that those messages form one exchange.
+        let sent_at = if byzantine.contains(&from) { Instant::ZERO } else { sent_at };
+        let sender_key = ExchangeKey { hub: from, is_outgoing: true, kind, sent_at };
+        groups.entry(sender_key).or_default().insert(to, *message);
+
+        // Of one sender's messages the newest is shown, unless an older one has a more important
+        // impairment. A more important `Impairment` compares as less.
+        let receiver_key =
+            ExchangeKey { hub: to, is_outgoing: false, kind, sent_at: Instant::ZERO };
+        let incoming = groups.entry(receiver_key).or_default();
+        if incoming.get(&from).is_none_or(|older| message.impairment <= older.impairment) {
+            incoming.insert(from, *message);
+        }
+    }
+
+    let mut exchanges: Vec<Exchange> = groups
+        .into_iter()
+        .map(|(key, messages)| Exchange {
+            hub: key.hub,
+            is_outgoing: key.is_outgoing,
+            messages: messages.into_values().collect(),
+        })
+        .collect();
+    exchanges.sort_by_cached_key(|exchange| Reverse(exchange.rank(frame)));
+    exchanges
 }

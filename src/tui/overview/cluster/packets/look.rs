@@ -1,191 +1,287 @@
 //! How one message looks: its mark, its colour and its label.
+//!
+//! A moving message is drawn as a *mark*, such as `●`, which differs for each kind of message. In a
+//! still picture it is a *whole* arrow from its sender to where it ends. Labels are lists of
+//! alternative wordings, longest first.
+//!
+//! `Message::of` classifies a message from the trace by what a fault has done to it. `Visible` adds
+//! its position, and `Visible::packet` turns that into the `Packet` that is drawn between two
+//! *cards*, the boxes of nodes or clients. `End::Open` is a message in flight. Without a `due`
+//! time, it is queued at its receiver.
 
-use super::super::Frame;
+use super::super::unhealed_faults;
+use super::motion::{self, ALMOST_THERE};
+use super::{CardOf, Frame, is_between_nodes, is_link_cut};
 use crate::faults::FaultSpec;
-use crate::lab::FaultStatus;
 use crate::lab::text::message_label::with_value;
 use crate::lab::trace_queries::exchanges;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
-use crate::sim::{Address, MessageClass};
-use crate::tui::widgets::stage::{Fate, Ink, LIE_MARK, Loss, Packet};
+use crate::sim::{Address, Instant, MessageClass};
+use crate::tui::widgets::stage::{Colours, Delivery, FORGED_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The marks of a protocol's kinds of message, in the order in which it lists them.
 const REQUEST_MARKS: [char; 4] = ['●', '◆', '■', '▣'];
 const REPLY_MARKS: [char; 3] = ['○', '◇', '□'];
 /// The marks of a client's or monitor's request, and of its response.
-const OUTSIDER_MARKS: [char; 2] = ['•', '◦'];
+const CLIENT_REQUEST_MARK: char = '•';
+const CLIENT_RESPONSE_MARK: char = '◦';
+/// How far along its whole arrow a message is that waits in its receiver's queue.
+const QUEUED_PROGRESS: f32 = 0.9;
 
 /// What a fault has done to a message, most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Trouble {
+pub(super) enum Impairment {
+    /// A fault has altered its content.
     Forged,
     Lost,
-    /// It takes longer than the network ever does by itself.
+    /// It takes more than twice as long as the network ever does by itself.
     Late,
-    /// It has reached a node that is paused or busy, and has waited for long.
+    /// It is late because it waits at a node that is paused or busy.
     Queued,
     None,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Look {
+pub(super) struct Message {
     pub path: MessagePath,
-    pub trouble: Trouble,
+    pub impairment: Impairment,
 }
 
-/// Returns whether a fault that the screen may name has altered a message.
-fn is_forged(frame: &Frame<'_>, path: &MessagePath) -> bool {
-    let run = frame.summary.moment;
-    let mut forgers = exchanges::forgers(run.session, path.sent, path.to);
-    forgers.any(|fault| run.faults.iter().any(|(known, _)| known.id == fault))
+/// A message that has been chosen for the picture.
+pub(super) struct Visible {
+    pub message: Message,
+    /// How much of its way it has covered, from 0 to 1.
+    pub progress: f32,
+    /// Whether its whole way is drawn as an arrow.
+    pub is_whole: bool,
 }
 
-impl Look {
-    pub fn of(frame: &Frame<'_>, path: MessagePath) -> Look {
-        let run = frame.summary.moment;
+impl Message {
+    pub fn of(frame: &Frame<'_>, path: MessagePath) -> Message {
         let arrival = match path.end {
-            End::Open { due } => due,
-            End::Arrived { at, .. } | End::Lost { at, .. } => Some(at),
+            End::Open { due } => due.unwrap_or(frame.now()),
+            End::Arrived { at, .. } | End::Lost { at, .. } => at,
         };
-        let usual = run.session.scenario().network.longest_latency();
-        let is_late = arrival.unwrap_or(run.scene.now).since(path.sent_at).0 > 2 * usual.0;
-        let trouble = match path.end {
-            _ if !run.faults.is_empty() && is_forged(frame, &path) => Trouble::Forged,
-            End::Lost { .. } => Trouble::Lost,
-            End::Open { due: None } if is_late => Trouble::Queued,
-            _ if is_late => Trouble::Late,
-            _ => Trouble::None,
+        let longest_latency = frame.session().scenario().network.longest_latency();
+        let is_late = arrival.since(path.sent_at).0 > 2 * longest_latency.0;
+        let impairment = match path.end {
+            _ if is_altered_by_known_fault(frame, &path) => Impairment::Forged,
+            End::Lost { .. } => Impairment::Lost,
+            End::Open { due: None } if is_late => Impairment::Queued,
+            _ if is_late => Impairment::Late,
+            _ => Impairment::None,
         };
-        Look { path, trouble }
+        Message { path, impairment }
     }
 
-    fn is_outsiders(&self) -> bool {
-        !self.path.from.is_node() || !self.path.to.is_node()
+    pub fn is_impaired(&self) -> bool {
+        self.impairment != Impairment::None
     }
 
-    /// Returns the order in which messages get room for their labels. Of two that are alike, the
-    /// older comes first, so that it keeps its label.
-    pub fn rank(&self) -> impl Ord + use<> {
-        let class = match self.path.detail.kind.nature {
-            MessageClass::Control => 0,
-            MessageClass::Request | MessageClass::Reply | MessageClass::Probe => 1,
+    pub fn is_forged(&self) -> bool {
+        self.impairment == Impairment::Forged
+    }
+
+    /// Returns whether it is dropped at its sender or by a partition.
+    pub fn is_dropped_early(&self, frame: &Frame<'_>) -> bool {
+        matches!(self.outcome(frame), Delivery::Lost(Loss::AtSender | Loss::AtWall))
+    }
+
+    /// Returns the message as a whole arrow, with the progress that it has made by `now`.
+    pub fn whole_arrow(self, now: Instant) -> Visible {
+        let progress = match self.path.end {
+            End::Open { due: Some(due) } => {
+                motion::fraction_elapsed(self.path.sent_at, due, now).min(ALMOST_THERE)
+            }
+            End::Open { due: None } => QUEUED_PROGRESS,
+            End::Arrived { .. } | End::Lost { .. } => 1.0,
         };
-        (self.trouble, self.is_outsiders(), class, self.path.sent)
+        Visible { message: self, progress, is_whole: true }
+    }
+
+    /// Returns a sort key for the order in which messages get room for their labels: impaired
+    /// messages first, then those between nodes, and then control messages. Of two that are alike,
+    /// the older comes first, so that it keeps its label.
+    pub fn label_priority(&self) -> impl Ord + use<> {
+        let involves_client = !is_between_nodes(&self.path);
+        let is_routine = self.class() != MessageClass::Control;
+        (self.impairment, involves_client, is_routine, self.path.sent)
+    }
+
+    const fn class(&self) -> MessageClass {
+        self.path.detail.kind.nature
     }
 
     fn mark(&self, frame: &Frame<'_>) -> char {
-        let kind = self.path.detail.kind;
-        let is_reply = kind.nature == MessageClass::Reply;
-        if self.trouble == Trouble::Forged {
-            return LIE_MARK;
-        } else if self.is_outsiders() {
-            return OUTSIDER_MARKS[usize::from(self.path.from.is_node())];
+        if self.is_forged() {
+            return FORGED_MARK;
         }
-        let kinds = frame.summary.moment.session.scenario().protocol.entry().messages.iter();
-        let mut alike = kinds.filter(|it| (it.nature == MessageClass::Reply) == is_reply);
-        let index = alike.position(|it| std::ptr::eq(*it, kind)).unwrap_or(0);
+        if !is_between_nodes(&self.path) {
+            return if self.path.from.is_node() {
+                CLIENT_RESPONSE_MARK
+            } else {
+                CLIENT_REQUEST_MARK
+            };
+        }
+
+        // The protocol's requests and its replies are numbered separately.
+        let is_reply = self.class() == MessageClass::Reply;
+        let kinds = frame.session().scenario().protocol.entry().messages.iter();
+        let index = kinds
+            .filter(|kind| (kind.nature == MessageClass::Reply) == is_reply)
+            .position(|kind| std::ptr::eq(*kind, self.path.detail.kind))
+            .unwrap_or(0);
         let marks = if is_reply { &REPLY_MARKS[..] } else { &REQUEST_MARKS };
         marks[index % marks.len()]
     }
 
-    fn ink(&self) -> Ink {
-        let (line, label) = match (self.trouble, self.path.detail.kind.nature) {
-            (Trouble::Forged, _) => (StyleRole::Lost, StyleRole::Active),
-            (Trouble::Lost | Trouble::Late | Trouble::Queued, _) => {
-                (StyleRole::Muted, StyleRole::Lost)
+    fn colours(&self) -> Colours {
+        let ink = |line, label| Colours { line, label };
+        if self.is_forged() {
+            return ink(StyleRole::Lost, StyleRole::Active);
+        }
+        if self.is_impaired() {
+            return ink(StyleRole::Muted, StyleRole::Lost);
+        }
+        if !is_between_nodes(&self.path) {
+            return ink(StyleRole::Border, StyleRole::Muted);
+        }
+        match self.class() {
+            MessageClass::Control => ink(StyleRole::Text, StyleRole::Title),
+            MessageClass::Reply => ink(StyleRole::Muted, StyleRole::Text),
+            MessageClass::Request | MessageClass::Probe => {
+                ink(StyleRole::Accent, StyleRole::Accent)
             }
-            _ if self.is_outsiders() => (StyleRole::Border, StyleRole::Muted),
-            (_, MessageClass::Control) => (StyleRole::Text, StyleRole::Title),
-            (_, MessageClass::Reply) => (StyleRole::Muted, StyleRole::Text),
-            (_, MessageClass::Request | MessageClass::Probe) => {
-                (StyleRole::Accent, StyleRole::Accent)
-            }
-        };
-        Ink { line, label }
+        }
     }
 
-    fn fate(&self, frame: &Frame<'_>) -> Fate {
-        let MessagePath { from, to, end: End::Lost { place, .. }, .. } = self.path else {
-            return Fate::Arrives;
-        };
-        let mut links = frame.summary.moment.scene.links.iter();
-        Fate::Dies(match place {
+    /// Returns whether the message arrives, or else where it is dropped.
+    fn outcome(&self, frame: &Frame<'_>) -> Delivery {
+        let End::Lost { place, .. } = self.path.end else { return Delivery::Delivered };
+        Delivery::Lost(match place {
             DropPoint::Sender => Loss::AtSender,
             DropPoint::Receiver => Loss::AtReceiver,
-            DropPoint::Link if links.any(|it| it.cut && (it.from, it.to) == (from, to)) => {
-                Loss::AtWall
-            }
+            DropPoint::Link if is_link_cut(frame, &self.path) => Loss::AtWall,
             DropPoint::Link => Loss::OnTheWay,
         })
     }
 
-    /// Returns whether it dies at its sender or at a wall.
-    pub fn dies_early(&self, frame: &Frame<'_>) -> bool {
-        matches!(self.fate(frame), Fate::Dies(Loss::AtSender | Loss::AtWall))
+    fn names(&self, frame: &Frame<'_>) -> Names {
+        let session = frame.session();
+        let path = &self.path;
+        let plain = match session.message_name(path.sent) {
+            Some(label) => [label.full, label.short],
+            None => [path.word(session), path.detail.kind.name.to_owned()],
+        };
+        // While a node is Byzantine, show the values of honest messages too, so that a forged value
+        // can be compared with them.
+        let shows_value = self.is_forged() || has_byzantine_node(frame);
+        let value = if shows_value { session.carried_name(path.sent) } else { None };
+        let with_value = plain.each_ref().map(|name| with_value(name, value.as_deref()));
+        Names { plain, with_value, value }
     }
 
-    pub fn packet(
-        &self,
-        frame: &Frame<'_>,
-        (from, to): (usize, usize),
-        (progress, is_whole): (f32, bool),
-    ) -> Packet {
-        let session = frame.summary.moment.session;
-        let unknown = || [self.path.word(session), self.path.detail.kind.name.to_owned()];
-        let plain = session.message_name(self.path.sent).unwrap_or_else(unknown);
-        let is_forged = self.trouble == Trouble::Forged;
-        // A lie stands out only beside the values of the honest messages.
-        let value = (is_forged || has_liar(frame)).then(|| session.carried_name(self.path.sent));
-        let value = value.flatten();
-        let valued = plain.each_ref().map(|name| with_value(name, value.as_deref()));
-        let mut labels: Vec<String> = match self.trouble {
-            Trouble::Forged => valued.iter().cloned().chain(value).collect(),
-            Trouble::Late | Trouble::Queued => {
-                let word = if self.trouble == Trouble::Late { "late" } else { "queued" };
-                plain
-                    .iter()
-                    .map(|name| format!("{name}, {word}"))
-                    .chain([word.to_owned()])
-                    .collect()
-            }
-            Trouble::Lost | Trouble::None => valued.iter().chain(&plain[1..]).cloned().collect(),
+    /// Returns the labels of a moving message. A delayed one gets a suffix: `heartbeat, late`.
+    fn labels(&self, names: &Names) -> Vec<String> {
+        let [long, short] = &names.plain;
+        let delayed = |state: &str| {
+            vec![format!("{long}, {state}"), format!("{short}, {state}"), state.to_owned()]
         };
-        if is_forged && is_whole {
-            // An arrow has no mark of its kind, and colour alone must not tell a lie.
-            labels.iter_mut().for_each(|label| label.insert_str(0, &format!("{LIE_MARK} ")));
+        match self.impairment {
+            Impairment::Forged => names.with_value.iter().chain(&names.value).cloned().collect(),
+            Impairment::Late => delayed("late"),
+            Impairment::Queued => delayed("queued"),
+            Impairment::Lost | Impairment::None => {
+                names.with_value.iter().chain([short]).cloned().collect()
+            }
         }
-        // All clients share one card, and one can have other requests open than the card shows.
-        match (self.path.from, self.path.to, self.trouble) {
-            (client @ Address::Client(_), _, Trouble::Lost) if is_whole => {
+    }
+
+    /// Returns the labels of a whole arrow. They name the client, if there is one, because all
+    /// clients share one card, and a client can have other requests open than the card shows.
+    fn arrow_labels(&self, names: &Names) -> Vec<String> {
+        let mut labels = self.labels(names);
+        let MessagePath { from, to, .. } = self.path;
+        let client = [from, to].into_iter().find(|end| matches!(end, Address::Client(_)));
+        match (self.impairment, client) {
+            (Impairment::Forged, _) => mark_as_forged(&mut labels),
+            (Impairment::Lost, Some(client)) if client == from => {
                 labels = vec![format!("{client}'s request"), "request".to_owned()];
             }
-            (client @ Address::Client(_), _, Trouble::None)
-            | (_, client @ Address::Client(_), Trouble::None)
-                if is_whole =>
-            {
-                let named = plain.iter().map(|name| format!("{client}: {name}"));
-                labels.splice(0..0, named);
+            (Impairment::None, Some(client)) => {
+                labels.splice(..0, names.plain.iter().map(|name| format!("{client}: {name}")));
             }
             _ => {}
         }
-        labels.dedup();
-        let names = match (self.path.from, self.path.to) {
-            _ if is_forged => valued.into(),
+        labels
+    }
+
+    /// Returns what the legend calls the message's mark.
+    fn legend_names(&self, names: Names) -> Vec<String> {
+        match (self.path.from, self.path.to) {
+            _ if self.is_forged() => names.with_value.into(),
             (Address::Client(_), _) => vec!["request".to_owned()],
             (_, Address::Client(_)) => vec!["response".to_owned()],
-            _ => plain.into(),
-        };
-        let (mark, ink, fate) = (self.mark(frame), self.ink(), self.fate(frame));
-        Packet { from, to, labels, mark, names, ink, fate, progress, is_whole }
+            _ => names.plain.into(),
+        }
     }
 }
 
+/// The names of a message, each in a long and a short form.
+struct Names {
+    plain: [String; 2],
+    /// The same, followed by `value` if there is one.
+    with_value: [String; 2],
+    /// The value that the message carries, if it is to be shown.
+    value: Option<String>,
+}
+
+impl Visible {
+    /// Returns what the stage draws. Returns `None` if the sender or the receiver has no card.
+    pub fn packet(&self, frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Packet> {
+        let Visible { message, progress, is_whole } = *self;
+        let from = card_of(message.path.from)?;
+        let to = card_of(message.path.to)?;
+
+        let names = message.names(frame);
+        let mut labels =
+            if is_whole { message.arrow_labels(&names) } else { message.labels(&names) };
+        labels.dedup();
+        Some(Packet {
+            from,
+            to,
+            labels,
+            mark: message.mark(frame),
+            names: message.legend_names(names),
+            colours: message.colours(),
+            fate: message.outcome(frame),
+            progress,
+            is_whole,
+        })
+    }
+}
+
+/// Puts the mark of a forged message before its labels. An arrow has no mark of its own, and colour
+/// alone must not be what identifies a forgery.
+pub(super) fn mark_as_forged(labels: &mut [String]) {
+    for label in labels {
+        *label = format!("{FORGED_MARK} {label}");
+    }
+}
+
+/// Returns whether one of the faults in `run.faults` has altered a message. An exam lists no faults
+/// there, so that its picture does not reveal a forgery.
+fn is_altered_by_known_fault(frame: &Frame<'_>, path: &MessagePath) -> bool {
+    let known_faults = frame.run().faults;
+    !known_faults.is_empty()
+        && exchanges::forgers(frame.session(), path.sent, path.to)
+            .any(|id| known_faults.iter().any(|(fault, _)| fault.id == id))
+}
+
 /// Returns whether a node may send altered messages.
-fn has_liar(frame: &Frame<'_>) -> bool {
-    frame.summary.moment.faults.iter().any(|(fault, stage)| {
-        let lies =
-            matches!(fault.spec.inner(), FaultSpec::Equivocate { .. } | FaultSpec::Lie { .. });
-        lies && *stage != FaultStatus::Healed
+fn has_byzantine_node(frame: &Frame<'_>) -> bool {
+    unhealed_faults(frame.run()).any(|fault| {
+        matches!(fault.spec.inner(), FaultSpec::Equivocate { .. } | FaultSpec::Lie { .. })
     })
 }

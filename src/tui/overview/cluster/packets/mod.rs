@@ -1,4 +1,20 @@
-//! The messages that the stage shows: those in motion, or the recent ones in a still picture.
+//! Chooses the messages that the picture of a cluster shows, as `Packet`s for the stage to draw.
+//!
+//! There are far more messages than fit, and the choice depends on what the user is doing:
+//!
+//! | Module | When | What it shows |
+//! |---|---|---|
+//! | `waiting` | In manual mode | The messages that the user can deliver |
+//! | `cited` | The headline describes a violation | The message that caused it |
+//! | `still` | Playback is paused | A few recent messages, as whole arrows |
+//! | `followed` | The lab follows a topic, such as an election | That topic's messages |
+//! | `moving` | In any other playback | The messages in flight |
+//!
+//! `look` styles and labels one message, and `motion` says how far it has moved on the screen.
+//!
+//! A `MessagePath` is a message as the trace records it, and a `Packet` is that message as it is
+//! drawn. The *stage* is the picture, in which each node is a box, called a *card*. A *probe* is a
+//! monitor's health check. The *headline* is the overview's short summary of the run.
 
 mod cited;
 mod exchange;
@@ -12,13 +28,12 @@ mod waiting;
 
 use std::collections::BTreeSet;
 
-use look::{Look, Trouble};
+use look::{Impairment, Message, Visible};
 use motion::Motion;
 
-use super::Frame;
 use super::playback::RealClock;
+use super::{CardOf, Frame};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
-use crate::lab::trace_queries::topics;
 use crate::narration::walkthrough::Citation;
 use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::widgets::stage::Packet;
@@ -27,67 +42,164 @@ use crate::tui::widgets::stage::Packet;
 const RECENT: Span = Span::millis(250);
 /// How far back a quiet cluster's last messages, or a monitor's last probe, are looked for.
 const LOOKBACK: Span = Span::millis(1_200);
-/// From this speed on, as the simulated time of one crossing, a link shows one message at a time.
-const SAMPLED_FROM: Span = Span::millis(40);
 const PACKETS_MAX: usize = 64;
 
-type CardOf<'a> = &'a dyn Fn(Address) -> Option<usize>;
-
-/// How much a still picture has room for.
+/// How many arrows a still picture has room for. An *exchange* is one node's broadcast, or the
+/// messages of one kind that it receives. That node is the exchange's *hub*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Room {
+pub(super) enum ArrowBudget {
+    /// Only the best exchange, in a narrow ring of cards.
     OneExchange,
-    /// One exchange, and a second if the first dies at once.
-    Flat,
+    /// One exchange, and a second if the first is dropped close to its sender.
+    Low,
     /// The same, and a client's request.
     Narrow,
-    /// What one node sends, and what it is sent.
+    /// What one node sends, and what it receives.
     OneHub,
+    /// As many exchanges as fit in this number of arrows.
     Arrows(usize),
-    /// A grid chooses for itself, from all recent messages and the last between this pair.
+    /// The grid of a large cluster chooses for itself. It gets the last messages between this pair
+    /// of nodes, followed by all recent ones.
     Grid(Option<[Address; 2]>),
 }
 
-impl Room {
+impl ArrowBudget {
     const fn is_small(self) -> bool {
-        matches!(self, Room::OneExchange | Room::Flat)
+        matches!(self, ArrowBudget::OneExchange | ArrowBudget::Low)
     }
 }
 
+/// The messages of one picture, and what the key row beneath it needs to explain them.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
     /// The most important first.
     pub packets: Vec<Packet>,
-    /// The record that sent each packet, if the user may choose among them.
+    /// In manual mode, the trace record that sent each packet.
     pub sends: Vec<EventId>,
+    /// The pairs of cards that are joined by a faint line.
     pub links: Vec<(usize, usize)>,
-    /// The number of messages that the user may choose, but that have no room.
+    /// In manual mode, the number of waiting messages that are not shown.
     pub omitted: usize,
-    /// In motion, the kinds of message that the legend names.
+    /// During playback, an example of each kind of message that the legend names.
     pub legend: Option<Vec<Packet>>,
     /// What the main arrows of a still picture show.
     pub sentence: Option<String>,
-    /// Whether a fault has hit one of them.
+    /// Whether a fault has affected one of those arrows.
     pub shows_fault: bool,
 }
 
-/// A message that is chosen for the picture.
-struct Shown {
-    look: Look,
-    progress: f32,
-    is_whole: bool,
+impl Traffic {
+    /// Chooses among the messages whose sender and receiver have a card. The monitor's last probe
+    /// of the node `probed` stays in the picture, as it would otherwise be there only for a moment.
+    pub fn read(
+        frame: &Frame<'_>,
+        card_of: CardOf<'_>,
+        probed: Option<Address>,
+        budget: ArrowBudget,
+    ) -> Traffic {
+        if let Some(traffic) = waiting::traffic(frame, card_of, budget) {
+            return traffic;
+        }
+        if frame.is_still()
+            && let Some(traffic) = cited::traffic(frame, card_of)
+        {
+            return traffic;
+        }
+
+        let mut probe = probed.map(|node| last_probe(frame, node)).unwrap_or_default();
+        if budget.is_small() && probe.len() > 1 {
+            // Keep only the response, which implies that the probe arrived.
+            probe.remove(0);
+        }
+        if frame.is_still() {
+            return still::traffic(frame, card_of, probe, budget);
+        }
+
+        // The simulated time that plays while the fastest message crosses the screen.
+        let crossing = frame.options.glow;
+        let clock = match frame.summary.playback {
+            Some(playback) => playback.clock(frame.now(), crossing),
+            None => RealClock::steady(crossing),
+        };
+        let motion = Motion::new(frame.session(), clock, frame.now());
+        // `focus` is set while the lab plays one topic at a time.
+        if frame.summary.focus.is_some() {
+            followed::traffic(frame, card_of, &motion, &probe)
+        } else {
+            moving::traffic(frame, card_of, &motion, probe)
+        }
+    }
 }
 
-impl Shown {
-    fn whole(frame: &Frame<'_>, look: Look) -> Shown {
-        let now = frame.summary.moment.scene.now;
-        let progress = match look.path.end {
-            End::Open { due: Some(due) } => motion::share(look.path.sent_at, due, now).min(0.99),
-            End::Open { due: None } => 0.9,
-            End::Arrived { .. } | End::Lost { .. } => 1.0,
-        };
-        Shown { look, progress, is_whole: true }
+/// Turns messages into packets, and removes the labels that would repeat an earlier one.
+fn to_packets(frame: &Frame<'_>, card_of: CardOf<'_>, messages: &[Visible]) -> Vec<Packet> {
+    let mut packets = Vec::new();
+    let mut delayed_links = BTreeSet::new();
+    let mut broadcasts = BTreeSet::new();
+    for visible in messages {
+        let Some(mut packet) = visible.packet(frame, card_of) else { continue };
+        let Message { path, impairment } = visible.message;
+
+        let mut is_repeat = false;
+        // Late messages follow each other closely, so one label is enough for each link.
+        if matches!(impairment, Impairment::Late | Impairment::Queued) {
+            is_repeat = !delayed_links.insert((packet.from, packet.to));
+        }
+        // One label is also enough for a broadcast in motion.
+        if !is_repeat && !visible.is_whole {
+            is_repeat = !broadcasts.insert((path.from, path.sent_at, packet.labels.clone()));
+        }
+        if is_repeat {
+            packet.labels.clear();
+        }
+        packets.push(packet);
     }
+    packets
+}
+
+/// Lists the messages that are in flight or have ended since a time, and can be drawn between two
+/// cards.
+fn drawable(frame: &Frame<'_>, card_of: CardOf<'_>, since: Instant) -> Vec<MessagePath> {
+    let mut paths = travelling(frame.session(), frame.scene(), since);
+    paths.retain(|path| {
+        let has_cards = card_of(path.from).is_some() && card_of(path.to).is_some();
+        has_cards && !is_probe(path) && path.from != path.to
+    });
+    // While the headline cites requests, the clients' card lists only those. Hide the clients'
+    // messages, because any such arrow would seem to belong to a cited request.
+    if frame.summary.citations.last().is_some_and(Citation::has_requests) {
+        paths.retain(is_between_nodes);
+    }
+    paths
+}
+
+/// Lists each client's latest request if it was lost, newest first.
+fn lost_requests(paths: &[MessagePath]) -> Vec<&MessagePath> {
+    let mut lost = Vec::new();
+    let mut seen_clients = BTreeSet::new();
+    for request in paths.iter().rev().filter(|path| !path.from.is_node()) {
+        let is_latest = seen_clients.insert(request.from);
+        if is_latest && is_lost(request) {
+            lost.push(request);
+        }
+    }
+    lost
+}
+
+/// Returns the monitor's last finished probe of a node and, if that arrived, the node's last
+/// response.
+fn last_probe(frame: &Frame<'_>, node: Address) -> Vec<Visible> {
+    let mut paths = between(frame.session(), &(ago(frame.now(), LOOKBACK)..=frame.now()));
+    paths.retain(|path| is_probe(path) && path.ended().is_some());
+    let Some(probe) = paths.iter().rfind(|path| path.to == node) else { return Vec::new() };
+
+    let mut arrows = vec![Message::of(frame, *probe).whole_arrow(frame.now())];
+    if matches!(probe.end, End::Arrived { .. })
+        && let Some(response) = paths.iter().rfind(|path| path.from == node)
+    {
+        arrows.push(Message::of(frame, *response).whole_arrow(frame.now()));
+    }
+    arrows
 }
 
 fn ago(now: Instant, span: Span) -> Instant {
@@ -98,119 +210,27 @@ fn is_between_nodes(path: &MessagePath) -> bool {
     path.from.is_node() && path.to.is_node()
 }
 
+/// Returns whether a message is a monitor's health check, or the response to one.
 fn is_probe(path: &MessagePath) -> bool {
     matches!(path.from, Address::Monitor(_)) || matches!(path.to, Address::Monitor(_))
 }
 
-impl Traffic {
-    /// Reads the messages between those that have a card. The monitor's last probe of the node
-    /// `probed` stays in the picture, as it would otherwise be there only for a moment.
-    pub fn read(
-        frame: &Frame<'_>,
-        card_of: CardOf<'_>,
-        probed: Option<Address>,
-        room: Room,
-    ) -> Traffic {
-        if let Some(waiting) = Traffic::of_waiting(frame, card_of, room) {
-            return waiting;
-        }
-        if frame.is_still()
-            && let Some(cited) = Traffic::of_cited(frame, card_of)
-        {
-            return cited;
-        }
-        let (run, options, now) =
-            (frame.summary.moment, frame.options, frame.summary.moment.scene.now);
-        let read = |since: Instant| drawable(frame, card_of, since);
-        let mut traffic = Traffic::default();
-        let mut shown = probed.map(|node| last_probe(frame, node)).unwrap_or_default();
-        if room.is_small() && shown.len() > 1 {
-            // The response says that the probe arrived.
-            shown.remove(0);
-        }
-        if frame.is_still() {
-            // A grid chooses its few arrows itself.
-            let topic = frame.summary.topic.filter(|_| !matches!(room, Room::Grid(_)));
-            let read = |since: Instant| {
-                let is_shown = |it: &MessagePath| {
-                    topic.is_none_or(|topic| topic.includes(topics::of(run.session, it.sent)))
-                };
-                let mut paths = read(since);
-                paths.retain(|it| !is_between_nodes(it) || is_shown(it));
-                paths
-            };
-            let is_sparse = frame.summary.assessment.cluster.only_detects;
-            let paths = Some(read(ago(now, RECENT)))
-                .filter(|it| !is_sparse && it.iter().any(is_between_nodes));
-            traffic.add_arrows(
-                frame,
-                &paths.unwrap_or_else(|| read(ago(now, LOOKBACK))),
-                room,
-                &mut shown,
-            );
-        } else {
-            let clock = frame.summary.playback.map(|it| it.clock(now, options.glow));
-            let motion =
-                Motion::new(run.session, clock.unwrap_or(RealClock::steady(options.glow)), now);
-            if frame.summary.focus.is_some() {
-                traffic.add_followed(frame, &motion, &read, card_of);
-                traffic.add_cited(frame, card_of);
-                traffic.add_health_checks(frame, shown.last(), card_of);
-                return traffic;
-            }
-            let paths = read(ago(now, RECENT).min(motion.since()));
-            traffic.links = moving::links(frame, &paths, card_of);
-            traffic.legend = Some(moving::kinds(frame, &paths));
-            shown.extend(moving::choose(frame, &motion, &paths, options.glow >= SAMPLED_FROM));
-        }
-        let (mut delayed, mut broadcasts) = (BTreeSet::new(), BTreeSet::new());
-        let packet = |it: &Shown| {
-            let cards = card_of(it.look.path.from).zip(card_of(it.look.path.to))?;
-            let mut packet = it.look.packet(frame, cards, (it.progress, it.is_whole));
-            // Late messages follow each other closely, and one label does for a link's whole line.
-            let is_delayed = matches!(it.look.trouble, Trouble::Late | Trouble::Queued);
-            let broadcast = (it.look.path.from, it.look.path.sent_at, packet.labels.clone());
-            if is_delayed && !delayed.insert(cards) || !it.is_whole && !broadcasts.insert(broadcast)
-            {
-                packet.labels.clear();
-            }
-            Some(packet)
-        };
-        traffic.packets = shown.iter().filter_map(packet).collect();
-        traffic
-    }
+const fn is_lost(path: &MessagePath) -> bool {
+    matches!(path.end, End::Lost { .. })
 }
 
-/// Lists the messages since a time that can be drawn between two cards.
-fn drawable(frame: &Frame<'_>, card_of: CardOf<'_>, since: Instant) -> Vec<MessagePath> {
-    let run = frame.summary.moment;
-    let mut paths = travelling(run.session, run.scene, since);
-    paths.retain(|path| {
-        let has_cards = card_of(path.from).and(card_of(path.to)).is_some();
-        has_cards && !is_probe(path) && path.from != path.to
-    });
-    // If the clients' card has only cited requests, an arrow would seem to belong to one of them.
-    if frame.summary.citations.last().is_some_and(Citation::has_requests) {
-        paths.retain(is_between_nodes);
-    }
-    paths
+/// Returns whether a message was delivered or dropped before a time.
+fn ended_before(path: &MessagePath, time: Instant) -> bool {
+    path.ended_at().is_some_and(|end| end < time)
 }
 
-/// Lists each client's latest request if it was lost, newest first.
-fn lost_requests(paths: &[MessagePath]) -> impl Iterator<Item = &MessagePath> {
-    let mut seen = BTreeSet::new();
-    let newest = paths.iter().rev().filter(move |it| !it.from.is_node() && seen.insert(it.from));
-    newest.filter(|it| matches!(it.end, End::Lost { .. }))
+/// Returns whether the user has stepped to the trace record that sent, delivered or dropped a
+/// message.
+fn is_selected(frame: &Frame<'_>, path: &MessagePath) -> bool {
+    frame.options.event.is_some_and(|event| path.sent == event || path.ended() == Some(event))
 }
 
-/// Returns the monitor's last finished probe of a node, and the node's response to it.
-fn last_probe(frame: &Frame<'_>, node: Address) -> Vec<Shown> {
-    let (session, now) = (frame.summary.moment.session, frame.summary.moment.scene.now);
-    let mut paths = between(session, &(ago(now, LOOKBACK)..=now));
-    paths.retain(|it| is_probe(it) && it.ended().is_some());
-    let probe = paths.iter().rfind(|it| it.to == node);
-    let response = paths.iter().rfind(|it| it.from == node);
-    let has_arrived = probe.is_some_and(|it| matches!(it.end, End::Arrived { .. }));
-    let both = probe.into_iter().chain(response.filter(|_| has_arrived));
-    both.map(|it| Shown::whole(frame, Look::of(frame, *it))).collect()
+/// Returns whether the link that a message takes is cut now.
+fn is_link_cut(frame: &Frame<'_>, path: &MessagePath) -> bool {
+    frame.scene().links.iter().any(|link| link.cut && link.from == path.from && link.to == path.to)
 }

@@ -1,90 +1,139 @@
-//! Chooses the messages of a picture in motion.
+//! Chooses the moving messages during playback, if the lab follows no particular topic.
+//!
+//! At a low speed, every message in flight is shown. At a high speed, they are sampled.
+//!
+//! A *topic* is one request, election or the like. A *link* is a faint line between two *cards*,
+//! the boxes of nodes. A *crossing* is the real time that the fastest message takes on the screen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::Frame;
-use super::super::playback::CROSSING_US;
-use super::look::{Look, Trouble};
-use super::motion::{self, Motion};
-use super::{CardOf, PACKETS_MAX, Shown, is_between_nodes, lost_requests};
+use super::look::{Impairment, Message, Visible};
+use super::motion::{self, CROSSING_US, Motion};
+use super::{
+    CardOf, Frame, PACKETS_MAX, RECENT, Traffic, ago, drawable, ended_before, is_between_nodes,
+    is_link_cut, is_lost, lost_requests, to_packets,
+};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
-use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
-use crate::sim::{Address, ProcessState};
+use crate::sim::{Address, ProcessState, Span};
 use crate::tui::widgets::stage::Packet;
 
-/// At a high speed, about this many of the latest messages are considered. A quarter is in motion.
+/// Messages are sampled if at least this much simulated time plays while one crosses the screen.
+const SAMPLING_THRESHOLD: Span = Span::millis(40);
+/// When sampling, about this many of the latest messages are considered. A quarter is in motion.
 const SAMPLE_SIZE: usize = 96;
 /// More idle links than this look like noise.
 const LINKS_MAX: usize = 10;
 
-/// Lists the pairs of nodes that have exchanged messages, and still can.
+/// Chooses the messages. `probe` is the monitor's last health check and its response, if it is
+/// shown.
+pub(super) fn traffic(
+    frame: &Frame<'_>,
+    card_of: CardOf<'_>,
+    motion: &Motion<'_>,
+    probe: Vec<Visible>,
+) -> Traffic {
+    let paths = drawable(frame, card_of, ago(frame.now(), RECENT).min(motion.since()));
+    let mut messages = probe;
+    messages.extend(choose(frame, motion, &paths));
+    Traffic {
+        packets: to_packets(frame, card_of, &messages),
+        links: links(frame, &paths, card_of),
+        legend: Some(legend_examples(frame, &paths, card_of)),
+        ..Traffic::default()
+    }
+}
+
+/// Chooses the messages that are on their way, and the lost requests for which clients still wait.
+fn choose(frame: &Frame<'_>, motion: &Motion<'_>, paths: &[MessagePath]) -> Vec<Visible> {
+    let visible_since = motion.since();
+    let mut candidates: Vec<&MessagePath> =
+        paths.iter().filter(|path| !ended_before(path, visible_since)).collect();
+    let simulated_per_crossing = frame.options.glow;
+    if simulated_per_crossing >= SAMPLING_THRESHOLD {
+        candidates = sample(candidates, paths.len(), motion);
+    }
+
+    let mut chosen = Vec::new();
+    let mut queue_lengths: BTreeMap<(Address, Address), usize> = BTreeMap::new();
+    for path in candidates {
+        let Some(mut progress) = motion.progress(path) else { continue };
+        let message = Message::of(frame, *path);
+        // Messages that are queued at a node line up behind each other.
+        if message.impairment == Impairment::Queued {
+            let ahead = queue_lengths.entry((path.from, path.to)).or_default();
+            let Some(stop) = motion::queue_stop(*ahead) else { continue };
+            progress = progress.min(stop);
+            *ahead += 1;
+        }
+        chosen.push(Visible { message, progress, is_whole: false });
+    }
+
+    // Keep a client's lost request as a whole arrow, unless another request to the same node is
+    // drawn.
+    for request in lost_requests(paths) {
+        let mut drawn = chosen.iter().map(|visible| &visible.message.path);
+        let node_has_request = drawn.any(|path| path.to == request.to && !path.from.is_node());
+        if !node_has_request {
+            chosen.push(Message::of(frame, *request).whole_arrow(frame.now()));
+        }
+    }
+
+    chosen.sort_by_key(|visible| visible.message.label_priority());
+    chosen.truncate(PACKETS_MAX);
+    chosen
+}
+
+/// Keeps about `SAMPLE_SIZE` in every `total` messages, chosen by a hash of each message's ID, so
+/// that the choice is the same in every frame. Of those, each sender and receiver keep at most one
+/// lost message and one other for each crossing.
+fn sample<'a>(
+    paths: Vec<&'a MessagePath>,
+    total: usize,
+    motion: &Motion<'_>,
+) -> Vec<&'a MessagePath> {
+    // A power of two keeps most of the same messages when the traffic grows or shrinks.
+    let stride = (total / SAMPLE_SIZE).next_power_of_two() as u64;
+    let mut sampled = Vec::new();
+    let mut taken_slots = BTreeSet::new();
+    for path in paths.into_iter().filter(|path| mix(path.sent.0.into()).is_multiple_of(stride)) {
+        let period = motion.real_us(path.sent_at).div_euclid(CROSSING_US);
+        if taken_slots.insert((path.from, path.to, is_lost(path), period)) {
+            sampled.push(path);
+        }
+    }
+    sampled
+}
+
+/// Lists the pairs of cards whose nodes have exchanged messages, and still can. Lists none if there
+/// would be too many.
 pub(super) fn links(
     frame: &Frame<'_>,
     paths: &[MessagePath],
     card_of: CardOf<'_>,
 ) -> Vec<(usize, usize)> {
-    let arrived = paths.iter().filter(|it| matches!(it.end, End::Arrived { .. }));
-    let (scene, nodes) = (frame.summary.moment.scene, &frame.summary.moment.scene.nodes);
-    let works = |it: &&MessagePath| {
-        let is_cut =
-            scene.links.iter().any(|link| link.cut && (link.from, link.to) == (it.from, it.to));
-        !is_cut && [it.from, it.to].iter().all(|end| nodes[end.index()].life != ProcessState::Down)
-    };
-    let cards = arrived.filter(|it| is_between_nodes(it)).filter(works);
-    let cards = cards.filter_map(|it| card_of(it.from.min(it.to)).zip(card_of(it.from.max(it.to))));
-    let links: BTreeSet<(usize, usize)> = cards.collect();
+    let has_crashed = |node: Address| frame.scene().nodes[node.index()].life == ProcessState::Down;
+    let links: BTreeSet<(usize, usize)> = paths
+        .iter()
+        .filter(|path| matches!(path.end, End::Arrived { .. }) && is_between_nodes(path))
+        .filter(|path| {
+            !is_link_cut(frame, path) && !has_crashed(path.from) && !has_crashed(path.to)
+        })
+        .filter_map(|path| card_of(path.from.min(path.to)).zip(card_of(path.from.max(path.to))))
+        .collect();
     if links.len() <= LINKS_MAX { links.into_iter().collect() } else { Vec::new() }
 }
 
 /// Returns one of each kind of recent message, in a fixed order, so that the legend holds still.
-pub(super) fn kinds(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Packet> {
-    let examples = paths.iter().map(|it| ((!is_between_nodes(it), it.detail.kind.name), it));
-    let examples: BTreeMap<_, &MessagePath> = examples.collect();
-    let packet = |path: &MessagePath| {
-        Look { path: *path, trouble: Trouble::None }.packet(frame, (0, 0), (0.0, false))
-    };
-    examples.into_values().map(packet).collect()
-}
-
-/// Chooses every message that is on its way, and the lost requests for which clients still wait.
-pub(super) fn choose(
-    frame: &Frame<'_>,
-    motion: &Motion<'_>,
-    paths: &[MessagePath],
-    is_sampled: bool,
-) -> Vec<Shown> {
-    let (mut shown, mut sampled) = (Vec::<Shown>::new(), BTreeSet::new());
-    let mut queued: BTreeMap<(Address, Address), usize> = BTreeMap::new();
-    let since = motion.since();
-    // A power of two keeps most of the same messages when the traffic grows or shrinks.
-    let stride =
-        if is_sampled { (paths.len() / SAMPLE_SIZE).next_power_of_two() as u64 } else { 1 };
-    for path in paths.iter().filter(|path| path.ended_at().is_none_or(|at| at >= since)) {
-        if !mix(path.sent.0.into()).is_multiple_of(stride) {
-            continue;
-        }
-        let is_lost = matches!(path.end, End::Lost { .. });
-        let period = motion.real_us(path.sent_at).div_euclid(CROSSING_US as i64);
-        if is_sampled && !sampled.insert((path.from, path.to, is_lost, period)) {
-            continue;
-        }
-        let look = Look::of(frame, *path);
-        let Some(mut progress) = motion.progress(path) else { continue };
-        if look.trouble == Trouble::Queued {
-            let place = queued.entry((path.from, path.to)).or_default();
-            let Some(limit) = motion::place_in_queue(*place) else { continue };
-            (progress, *place) = (progress.min(limit), *place + 1);
-        }
-        shown.push(Shown { look, progress, is_whole: false });
-    }
-    for path in lost_requests(paths) {
-        let is_drawn = |it: &Shown| it.look.path.to == path.to && !it.look.path.from.is_node();
-        if !shown.iter().any(is_drawn) {
-            shown.push(Shown::whole(frame, Look::of(frame, *path)));
-        }
-    }
-    shown.order_by_key(|it| it.look.rank());
-    shown.truncate(PACKETS_MAX);
-    shown
+fn legend_examples(frame: &Frame<'_>, paths: &[MessagePath], card_of: CardOf<'_>) -> Vec<Packet> {
+    let sort_key = |path: &MessagePath| (!is_between_nodes(path), path.detail.kind.name);
+    let latest_of_kind: BTreeMap<_, &MessagePath> =
+        paths.iter().map(|path| (sort_key(path), path)).collect();
+    latest_of_kind
+        .into_values()
+        .filter_map(|path| {
+            let message = Message { path: *path, impairment: Impairment::None };
+            Visible { message, progress: 0.0, is_whole: false }.packet(frame, card_of)
+        })
+        .collect()
 }

@@ -1,72 +1,114 @@
-//! Says in a sentence what the arrows of an exchange show.
+//! Says in words what the arrows of a still picture show:
+//! `n1 sends "heartbeat" to n2 and n3. The one to n3 is lost.`
+//!
+//! The arrows are one `Exchange`: they all begin or all end at its *hub*. The nodes at their other
+//! ends are its *peers*.
 
-use super::super::Frame;
+use itertools::Itertools;
+
+use super::Frame;
 use super::exchange::Exchange;
-use super::look::{Look, Trouble};
+use super::look::{Impairment, Message};
 use crate::english;
+use crate::lab::Session;
 use crate::lab::text::fault_descriptions::names;
+use crate::lab::text::message_label::with_value;
 use crate::sim::{Address, ProcessState};
 
 /// The most nodes that are listed by name.
 const NAMES_MAX: usize = 4;
 
-/// Describes an exchange. `recent` has the other recent messages too.
-pub(super) fn of(frame: &Frame<'_>, exchange: &Exchange, recent: &[Look]) -> Option<String> {
-    let (session, hub) = (frame.summary.moment.session, exchange.hub);
-    let other = |it: &Look| if exchange.is_outgoing { it.path.to } else { it.path.from };
-    let is_forged = exchange.messages.iter().any(|it| it.trouble == Trouble::Forged);
-    // The other nodes, by what their message says.
-    let mut parts: Vec<(String, Vec<Address>)> = Vec::new();
-    for look in &exchange.messages {
-        let [name, _] = session.message_name(look.path.sent)?;
-        let value = is_forged.then(|| session.carried_name(look.path.sent)).flatten();
-        let name = crate::lab::text::message_label::with_value(&name, value.as_deref());
-        match parts.iter_mut().find(|(known, _)| *known == name) {
-            Some((_, nodes)) => nodes.push(other(look)),
-            None => parts.push((name, vec![other(look)])),
-        }
-    }
-    // Messages outlive their sender.
-    let nodes = &frame.summary.moment.scene.nodes;
-    let has_crashed =
-        nodes.iter().any(|node| node.address == hub && node.life == ProcessState::Down);
-    let (verb, preposition) = match (exchange.is_outgoing, has_crashed) {
-        (true, true) => ("had sent", "to"),
-        (true, false) => ("sends", "to"),
-        (false, _) => ("is sent", "by"),
-    };
-    let part = |(name, nodes): &(String, Vec<Address>)| {
-        format!("\"{name}\" {preposition} {}", names(nodes, NAMES_MAX))
-    };
-    let first = match &parts[..] {
-        [(name, nodes)] if !exchange.is_outgoing => {
-            let verb = english::agree(nodes.len(), "sends", "send");
-            format!("{} {verb} \"{name}\" to {hub}.", names(nodes, NAMES_MAX))
-        }
-        _ => format!("{hub} {verb} {}.", parts.iter().map(part).collect::<Vec<_>>().join(", and ")),
-    };
-    let mut sentences = vec![first];
-    let troubles = [(Trouble::Lost, "lost"), (Trouble::Late, "late"), (Trouble::Queued, "queued")];
-    for (trouble, word) in troubles {
-        let hit = exchange.messages.iter().filter(|it| it.trouble == trouble);
-        let hit: Vec<Address> = hit.map(other).collect();
-        let way = if exchange.is_outgoing { "to" } else { "from" };
-        let sentence = match (hit.len(), exchange.messages.len()) {
-            (0, _) => continue,
-            (1, 1) => format!("It is {word}."),
-            (1, _) => format!("The one {way} {} is {word}.", hit[0]),
-            (count, all) if count == all => format!("They are {word}."),
-            _ => format!("Those {way} {} are {word}.", names(&hit, NAMES_MAX)),
-        };
-        sentences.push(sentence);
-    }
-    // Otherwise the hub of an exchange among equals would look like their leader.
-    let kind = exchange.messages[0].path.detail.kind;
-    let is_plain = exchange.messages.iter().all(|it| it.trouble == Trouble::None);
-    let is_alike =
-        |it: &Look| it.path.detail.kind == kind && it.path.from != hub && it.path.to != hub;
-    if is_plain && parts.len() == 1 && exchange.messages.len() > 1 && recent.iter().any(is_alike) {
+/// The messages of an exchange that have the same name.
+struct Group {
+    name: String,
+    peers: Vec<Address>,
+}
+
+/// Describes an exchange. `recent` has all recent messages between nodes.
+pub(super) fn of(frame: &Frame<'_>, exchange: &Exchange, recent: &[Message]) -> Option<String> {
+    let groups = group_by_name(frame.session(), exchange)?;
+    let mut sentences = vec![describe_sending(frame, exchange, &groups)];
+    sentences.extend(describe_impairment(exchange, Impairment::Lost, "lost"));
+    sentences.extend(describe_impairment(exchange, Impairment::Late, "late"));
+    sentences.extend(describe_impairment(exchange, Impairment::Queued, "queued"));
+
+    // If other nodes send the same kind of message, say so. Otherwise the hub of an exchange among
+    // equals would look like their leader.
+    let is_uniform = groups.len() == 1 && exchange.messages.len() > 1 && !exchange.has_impaired();
+    if is_uniform && is_sent_by_others(exchange, recent) {
         sentences.push("Other nodes exchange them too.".to_owned());
     }
     Some(sentences.join(" "))
+}
+
+/// Groups the messages by name, which includes the value if any is forged. Returns `None` if a
+/// message has no name.
+fn group_by_name(session: &Session, exchange: &Exchange) -> Option<Vec<Group>> {
+    let shows_values = exchange.has_forged();
+    let mut groups: Vec<Group> = Vec::new();
+    for message in &exchange.messages {
+        let full_name = session.message_name(message.path.sent)?.full;
+        let value = if shows_values { session.carried_name(message.path.sent) } else { None };
+        let name = with_value(&full_name, value.as_deref());
+        let peer = peer_of(exchange, message);
+        match groups.iter_mut().find(|group| group.name == name) {
+            Some(group) => group.peers.push(peer),
+            None => groups.push(Group { name, peers: vec![peer] }),
+        }
+    }
+    Some(groups)
+}
+
+fn describe_sending(frame: &Frame<'_>, exchange: &Exchange, groups: &[Group]) -> String {
+    let hub = exchange.hub;
+    let list_groups = |preposition: &str| {
+        groups
+            .iter()
+            .map(|group| {
+                format!("\"{}\" {preposition} {}", group.name, names(&group.peers, NAMES_MAX))
+            })
+            .join(", and ")
+    };
+
+    if exchange.is_outgoing {
+        // A message can still be on its way after its sender has crashed. Use the past tense for
+        // it.
+        let mut nodes = frame.scene().nodes.iter();
+        let has_crashed = nodes.any(|node| node.address == hub && node.life == ProcessState::Down);
+        let verb = if has_crashed { "had sent" } else { "sends" };
+        format!("{hub} {verb} {}.", list_groups("to"))
+    } else if let [Group { name, peers }] = groups {
+        let verb = english::agree(peers.len(), "sends", "send");
+        format!("{} {verb} \"{name}\" to {hub}.", names(peers, NAMES_MAX))
+    } else {
+        format!("{hub} is sent {}.", list_groups("by"))
+    }
+}
+
+/// Says which messages have an *impairment*, the effect of a fault, if any do. `word` is its
+/// adjective, such as "lost".
+fn describe_impairment(exchange: &Exchange, impairment: Impairment, word: &str) -> Option<String> {
+    let affected = exchange.messages.iter().filter(|message| message.impairment == impairment);
+    let peers: Vec<Address> = affected.map(|message| peer_of(exchange, message)).collect();
+    let is_all = peers.len() == exchange.messages.len();
+    let direction = if exchange.is_outgoing { "to" } else { "from" };
+    Some(match peers[..] {
+        [] => return None,
+        [_] if is_all => format!("It is {word}."),
+        [peer] => format!("The one {direction} {peer} is {word}."),
+        _ if is_all => format!("They are {word}."),
+        _ => format!("Those {direction} {} are {word}.", names(&peers, NAMES_MAX)),
+    })
+}
+
+/// Returns whether nodes other than the hub have recently sent each other the same kind of message.
+fn is_sent_by_others(exchange: &Exchange, recent: &[Message]) -> bool {
+    let kind = exchange.messages[0].path.detail.kind;
+    recent.iter().any(|Message { path, .. }| {
+        path.detail.kind == kind && path.from != exchange.hub && path.to != exchange.hub
+    })
+}
+
+const fn peer_of(exchange: &Exchange, message: &Message) -> Address {
+    if exchange.is_outgoing { message.path.to } else { message.path.from }
 }

@@ -1,63 +1,173 @@
-//! Chooses the arrows of a still picture: some exchanges between nodes, and a client's message.
+//! Chooses the arrows of a still picture, which is shown while playback is paused.
+//!
+//! It has the monitor's last probe, one or more `exchange`s between nodes, and at most one message
+//! to or from a client.
+//!
+//! A *probe* is a health check. An *exchange* is a group of arrows that all begin or all end at one
+//! node, such as a leader's heartbeats. A *topic* is the request, election or the like to which the
+//! arrows are limited. The `ArrowBudget` says how many arrows there is room for.
 
-use super::super::Frame;
-use super::look::{Look, Trouble};
+use super::exchange::{self, Exchange};
+use super::look::{Impairment, Message, Visible};
 use super::{
-    PACKETS_MAX, RECENT, Room, Shown, Traffic, ago, exchange, is_between_nodes, lost_requests,
-    sentence,
+    ArrowBudget, CardOf, Frame, LOOKBACK, PACKETS_MAX, RECENT, Traffic, ago, drawable,
+    ended_before, is_between_nodes, is_selected, lost_requests, sentence, to_packets,
 };
 use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
-use crate::sim::Outcome;
+use crate::lab::trace_queries::topics;
+use crate::narration::shots::Topic;
+use crate::sim::{Address, Instant, Outcome};
+use crate::tui::widgets::stage::Packet;
 
-impl Traffic {
-    /// Adds the arrows of a still picture to the monitor's probe, if `shown` has one.
-    pub(super) fn add_arrows(
-        &mut self,
-        frame: &Frame<'_>,
-        paths: &[MessagePath],
-        room: Room,
-        shown: &mut Vec<Shown>,
-    ) {
-        let (recent, now) = (exchange::recent(frame, paths), frame.summary.moment.scene.now);
-        let whole = |look: &Look| Shown::whole(frame, *look);
-        if let Room::Grid(pair) = room {
-            let links = pair.into_iter().flat_map(|[one, other]| [(one, other), (other, one)]);
-            let last = links.filter_map(|link| paths.iter().rfind(|it| (it.from, it.to) == link));
-            let mut last: Vec<Look> = last.map(|it| Look::of(frame, *it)).collect();
-            // What the second node sent earlier is no response.
-            last.truncate(if last.is_sorted_by_key(|it| it.path.sent) { 2 } else { 1 });
-            return shown
-                .extend(last.iter().chain(recent.iter().rev()).take(PACKETS_MAX).map(whole));
+/// Chooses the arrows. `probe` is the monitor's last health check and its response, if it is shown.
+pub(super) fn traffic(
+    frame: &Frame<'_>,
+    card_of: CardOf<'_>,
+    probe: Vec<Visible>,
+    budget: ArrowBudget,
+) -> Traffic {
+    if let ArrowBudget::Grid(pair) = budget {
+        // A grid chooses its few arrows itself, from those of any topic.
+        let candidates = grid_candidates(frame, &latest_paths(frame, card_of, None), pair);
+        return Traffic {
+            packets: arrows(frame, card_of, probe, candidates),
+            ..Traffic::default()
+        };
+    }
+    let paths = latest_paths(frame, card_of, frame.summary.topic);
+    let recent = exchange::recent(frame, &paths);
+
+    // A probe is shown if the monitor matters, as in a gray failure. In a small picture, it and the
+    // clients' message then replace the exchanges.
+    let is_spacious = matches!(budget, ArrowBudget::Arrows(_));
+    let shows_exchanges = is_spacious || probe.is_empty();
+    let exchanges =
+        if shows_exchanges { exchange::choose(frame, &recent, budget) } else { Vec::new() };
+    let mut messages: Vec<Message> =
+        exchanges.iter().flat_map(|exchange| &exchange.messages).copied().collect();
+
+    // The fuller the picture, the more important a client's message must be to get an arrow.
+    let filter = if is_spacious || (exchanges.is_empty() && probe.is_empty()) {
+        ClientFilter::Any
+    } else if exchanges.is_empty() || !budget.is_small() {
+        ClientFilter::Impaired
+    } else {
+        ClientFilter::Selected
+    };
+    if let Some(path) = client_message(frame, &paths, filter) {
+        messages.push(Message::of(frame, *path));
+    }
+
+    let main_exchange = exchanges.first();
+    Traffic {
+        packets: arrows(frame, card_of, probe, messages),
+        sentence: main_exchange.and_then(|exchange| sentence::of(frame, exchange, &recent)),
+        shows_fault: main_exchange.is_some_and(Exchange::has_impaired),
+        ..Traffic::default()
+    }
+}
+
+/// Returns the probe's arrows, followed by one for each message.
+fn arrows(
+    frame: &Frame<'_>,
+    card_of: CardOf<'_>,
+    probe: Vec<Visible>,
+    messages: Vec<Message>,
+) -> Vec<Packet> {
+    let mut arrows = probe;
+    arrows.extend(messages.into_iter().map(|message| message.whole_arrow(frame.now())));
+    to_packets(frame, card_of, &arrows)
+}
+
+/// Lists the recent messages. Looks further back if the nodes have been quiet, or if the protocol
+/// is a failure detector. Of the messages between nodes, keeps only those of `topic`, if there is
+/// one.
+fn latest_paths(frame: &Frame<'_>, card_of: CardOf<'_>, topic: Option<Topic>) -> Vec<MessagePath> {
+    let read_since = |since: Instant| {
+        let mut paths = drawable(frame, card_of, since);
+        if let Some(topic) = topic {
+            paths.retain(|path| {
+                !is_between_nodes(path) || topic.includes(topics::of(frame.session(), path.sent))
+            });
         }
-        // A gray failure is about the monitor and the clients, so in a small picture they come first.
-        let is_full = !matches!(room, Room::Arrows(_)) && !shown.is_empty();
-        let exchanges = if is_full { Vec::new() } else { exchange::choose(frame, &recent, room) };
-        self.sentence = exchanges.first().and_then(|first| sentence::of(frame, first, &recent));
-        self.shows_fault = exchanges.first().is_some_and(exchange::Exchange::is_hit);
+        paths
+    };
 
-        shown.extend(exchanges.iter().flat_map(|it| &it.messages).map(whole));
+    let is_failure_detector = frame.summary.assessment.cluster.is_failure_detector;
+    if !is_failure_detector {
+        let paths = read_since(ago(frame.now(), RECENT));
+        if paths.iter().any(is_between_nodes) {
+            return paths;
+        }
+    }
+    read_since(ago(frame.now(), LOOKBACK))
+}
 
-        let is_lately = |it: &&MessagePath| it.ended_at().is_none_or(|at| at >= ago(now, RECENT));
-        let lost = lost_requests(paths).find(is_lately);
-        let clients = || paths.iter().rev().filter(|it| !is_between_nodes(it)).filter(is_lately);
-        let hit = || {
-            clients().find(|it| match Look::of(frame, **it).trouble {
-                Trouble::Forged => true,
-                Trouble::Late | Trouble::Queued => it.ended().is_none(),
-                Trouble::Lost | Trouble::None => false,
-            })
-        };
-        let event = frame.options.event;
-        let selected =
-            clients().find(|it| event.is_some() && [Some(it.sent), it.ended()].contains(&event));
-        let is_quiet = exchanges.is_empty() && !is_full || matches!(room, Room::Arrows(_));
-        let has_room = !room.is_small() || exchanges.is_empty();
-        // A response is what its client's line shows, but a refusal would look like an error.
-        let usual = || {
-            clients()
-                .find(|it| is_quiet && it.detail.answers().is_some_and(|it| it != Outcome::Refused))
-        };
-        let request = selected.or(lost.or_else(hit).or_else(usual).filter(|_| has_room));
-        shown.extend(request.map(|it| whole(&Look::of(frame, *it))));
+/// Lists the last request and response between `pair`, and then the recent messages, newest first.
+fn grid_candidates(
+    frame: &Frame<'_>,
+    paths: &[MessagePath],
+    pair: Option<[Address; 2]>,
+) -> Vec<Message> {
+    let mut messages = Vec::new();
+    if let Some([first, second]) = pair {
+        let request = paths.iter().rfind(|path| path.from == first && path.to == second);
+        // What the second node sent before the request is not a response to it.
+        let response = paths
+            .iter()
+            .rfind(|path| path.from == second && path.to == first)
+            .filter(|response| request.is_none_or(|request| request.sent <= response.sent));
+        messages.extend(
+            [request, response].into_iter().flatten().map(|path| Message::of(frame, *path)),
+        );
+    }
+    messages.extend(exchange::recent(frame, paths).into_iter().rev());
+    messages.truncate(PACKETS_MAX);
+    messages
+}
+
+/// Which of the clients' messages are worth the room for an arrow. Each includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ClientFilter {
+    /// The message whose trace record the user has stepped to.
+    Selected,
+    /// A message that a fault has affected.
+    Impaired,
+    /// An ordinary response.
+    Any,
+}
+
+/// Returns the most important recent message to or from a client.
+fn client_message<'a>(
+    frame: &Frame<'_>,
+    paths: &'a [MessagePath],
+    filter: ClientFilter,
+) -> Option<&'a MessagePath> {
+    let is_recent = |path: &&MessagePath| !ended_before(path, ago(frame.now(), RECENT));
+    let newest_first =
+        || paths.iter().rev().filter(|path| !is_between_nodes(path)).filter(is_recent);
+
+    let selected = newest_first().find(|path| is_selected(frame, path));
+    if selected.is_some() || filter == ClientFilter::Selected {
+        return selected;
+    }
+
+    let lost = lost_requests(paths).into_iter().find(is_recent);
+    let impaired = lost.or_else(|| newest_first().find(|path| is_forged_or_overdue(frame, path)));
+    if impaired.is_some() || filter == ClientFilter::Impaired {
+        return impaired;
+    }
+
+    // Show the newest response, which matches the result on its client's line. Skip a refusal,
+    // which would look like an error.
+    newest_first()
+        .find(|path| path.detail.answers().is_some_and(|outcome| outcome != Outcome::Refused))
+}
+
+fn is_forged_or_overdue(frame: &Frame<'_>, path: &MessagePath) -> bool {
+    match Message::of(frame, *path).impairment {
+        Impairment::Forged => true,
+        Impairment::Late | Impairment::Queued => path.ended().is_none(),
+        Impairment::Lost | Impairment::None => false,
     }
 }

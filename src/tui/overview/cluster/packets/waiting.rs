@@ -1,59 +1,91 @@
-//! The messages of a run whose clock is stopped, of which the user chooses one.
+//! The messages in manual mode. The clock is stopped, and each message waits until the user chooses
+//! it.
+//!
+//! Each one is drawn as an arrow between two *cards*, the boxes of nodes or clients.
 
-use super::super::Frame;
-use super::look::{Look, Trouble};
-use super::{CardOf, Room, Traffic};
+use super::look::{Impairment, Message, Visible};
+use super::{ArrowBudget, CardOf, Frame, Traffic};
+use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
 use crate::sim::kernel::director::Waiting;
-use crate::tui::widgets::stage::{Ink, Packet};
+use crate::tui::widgets::stage::{Colours, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The most arrows in a picture that is not large.
-const FEW: usize = 4;
-const SELECTED: Ink = Ink { line: StyleRole::Accent, label: StyleRole::Selection };
+const FEW_ARROWS: usize = 4;
+/// How far along its arrow a waiting message is drawn.
+const HALFWAY: f32 = 0.5;
+const SELECTED_COLOURS: Colours = Colours { line: StyleRole::Accent, label: StyleRole::Selection };
 
-fn packet(
+/// Shows the selected message, and as many of those after it as there is room for. Returns `None`
+/// outside manual mode, or if no message is waiting.
+pub(super) fn traffic(
     frame: &Frame<'_>,
     card_of: CardOf<'_>,
-    it: &Waiting,
-    is_selected: bool,
-) -> Option<Packet> {
-    let (run, Waiting { from, to, detail, sent, .. }) = (frame.summary.moment, *it);
-    let (sent_at, end) = (run.scene.now, End::Open { due: None });
-    let mut look = Look::of(frame, MessagePath { from, to, detail, sent, sent_at, end });
-    look.trouble = if it.is_held { look.trouble.min(Trouble::Late) } else { look.trouble };
-    let mut packet = look.packet(frame, card_of(from).zip(card_of(to))?, (0.5, true));
-    let label = run.session.arrow_label(sent, &detail, &ValueNames::of_run(run.session));
-    let (mark, state) =
-        (if is_selected { "► " } else { "" }, if it.is_held { ", held" } else { "" });
-    let whole = (!label.details.is_empty()).then(|| format!("{}, {}", label.text, label.details));
-    let wordings = whole.into_iter().chain([label.text]);
-    packet.labels = wordings.map(|it| format!("{mark}{it}{state}")).collect();
-    packet.names.clone_from(&packet.labels);
-    Some(if is_selected { Packet { ink: SELECTED, ..packet } } else { packet })
+    budget: ArrowBudget,
+) -> Option<Traffic> {
+    let selected = frame.choice?.selected;
+    let waiting = frame.session().waiting();
+    if waiting.is_empty() {
+        return None;
+    }
+
+    let limit = if let ArrowBudget::Arrows(limit) = budget { limit } else { FEW_ARROWS };
+    let first = selected.unwrap_or(0).min(waiting.len());
+    let wrapping_around = (first..waiting.len()).chain(0..first);
+
+    let mut traffic = Traffic::default();
+    for index in wrapping_around.take(limit) {
+        let message = &waiting[index];
+        let is_selected = selected == Some(index);
+        if let Some(packet) = arrow(frame, card_of, message, is_selected) {
+            traffic.packets.push(packet);
+            traffic.sends.push(message.sent);
+        }
+    }
+    traffic.omitted = waiting.len() - traffic.packets.len();
+    Some(traffic)
 }
 
-impl Traffic {
-    /// Shows the selected message, and as many of those after it as there is room for.
-    pub(super) fn of_waiting(
-        frame: &Frame<'_>,
-        card_of: CardOf<'_>,
-        room: Room,
-    ) -> Option<Traffic> {
-        let (choice, all) = (frame.choice?, frame.summary.moment.session.waiting());
-        let most = if let Room::Arrows(most) = room { most } else { FEW };
-        let first = choice.selected.unwrap_or(0);
-        let mut traffic = Traffic::default();
-        for index in (first..all.len()).chain(0..first.min(all.len())).take(most) {
-            if let Some(packet) =
-                packet(frame, card_of, &all[index], choice.selected == Some(index))
-            {
-                traffic.packets.push(packet);
-                traffic.sends.push(all[index].sent);
-            }
-        }
-        traffic.omitted = all.len() - traffic.packets.len();
-        (!all.is_empty()).then_some(traffic)
+fn arrow(
+    frame: &Frame<'_>,
+    card_of: CardOf<'_>,
+    waiting: &Waiting,
+    is_selected: bool,
+) -> Option<Packet> {
+    let Waiting { from, to, detail, sent, .. } = *waiting;
+    // A waiting message has no delivery time. Treat it as just sent, so that it does not count as
+    // late.
+    let end = End::Open { due: None };
+    let path = MessagePath { from, to, detail, sent, sent_at: frame.now(), end };
+    let mut message = Message::of(frame, path);
+    if waiting.is_held {
+        // Style a message that is held back as late, unless a fault has forged it. A more important
+        // `Impairment` compares as less.
+        message.impairment = message.impairment.min(Impairment::Late);
     }
+
+    let mut packet =
+        Visible { message, progress: HALFWAY, is_whole: true }.packet(frame, card_of)?;
+    packet.labels = labels(frame.session(), waiting, is_selected);
+    packet.names.clone_from(&packet.labels);
+    if is_selected {
+        packet.colours = SELECTED_COLOURS;
+    }
+    Some(packet)
+}
+
+/// Returns a message's label with its details, if it has any, and without them.
+fn labels(session: &Session, waiting: &Waiting, is_selected: bool) -> Vec<String> {
+    let label = session.arrow_label(waiting.sent, &waiting.detail, &ValueNames::of_run(session));
+    let prefix = if is_selected { "► " } else { "" };
+    let suffix = if waiting.is_held { ", held" } else { "" };
+
+    let mut labels = Vec::new();
+    if !label.details.is_empty() {
+        labels.push(format!("{prefix}{}, {}{suffix}", label.text, label.details));
+    }
+    labels.push(format!("{prefix}{}{suffix}", label.text));
+    labels
 }
