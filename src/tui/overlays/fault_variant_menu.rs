@@ -1,8 +1,20 @@
 //! The menu that opens when the user presses a failure class's digit: the fault variants of that
 //! class, each with the letter that injects it.
 //!
-//! The letters mean something else in the lab, so the menu must be impossible to overlook. It covers
-//! the lab's keys, and dims everything else but the nodes, of which one is the target.
+//! Outside the menu, the same letters are bound to other commands, so the user must notice that it
+//! is open. The menu therefore dims the screen, except for the nodes, of which one is the target.
+//!
+//! From top to bottom, the menu has these parts. Only the border and the variants are always shown.
+//!
+//! ```text
+//! border       Which crash fault do you want to inject?
+//! notice       Nothing is injected until you choose. Target: ...
+//! headings     the name of each class, if the digit has several
+//! variants     a letter and a title for each, in columns
+//! description  what the selected variant does
+//! maxim        a sentence about faults of its class in general
+//! border       the keys
+//! ```
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Margin, Rect};
@@ -33,119 +45,168 @@ const ITEM_MARGIN: usize = 4;
 const COLUMN_MAX: usize = 22 + ITEM_MARGIN;
 const WIDTH_MAX: u16 = 88;
 const NOTICE: &str = "Nothing is injected until you choose.";
+/// The rows that the top and the bottom border take.
+const BORDER_ROWS: u16 = 2;
+/// The columns that the left and the right border take, each with a space inside it.
+const BORDER_COLUMNS: u16 = 4;
 
-type Item = (&'static Class, &'static Variant);
-
-/// Which parts of the menu fit, besides the variants.
-struct Layout {
-    /// The rows of variants. Each class has columns of its own.
-    rows: u16,
-    column_width: u16,
-    description_rows: u16,
-    has_headings: bool,
-    has_notice: bool,
-    has_maxim: bool,
-    /// The blank rows above and below the variants.
-    gap: u16,
+/// An entry of the menu. Some digits offer the variants of more than one class.
+#[derive(Clone, Copy)]
+struct Item {
+    class: &'static Class,
+    variant: &'static Variant,
 }
 
-impl Layout {
-    fn within(room: u16, groups: &[&[Item]], width: usize) -> Layout {
-        let items = || groups.iter().copied().flatten();
-        let variants = || items().map(|(_, variant)| variant);
-        let longest = variants().map(|variant| variant.title().width()).max().unwrap_or(0);
-        let column_width = longest + ITEM_MARGIN;
-        let columns =
-            |rows: &usize| groups.iter().map(|group| group.len().div_ceil(*rows)).sum::<usize>();
-        let count = variants().count();
-        let rows =
-            (1..count).find(|rows| columns(rows) * column_width <= width + 1).unwrap_or(count);
-        // Reserve the rows of the longest description, so that the menu keeps its size.
-        let described = variants().map(|variant| wrapped(variant.summary, width).len()).max();
-        let described = described.unwrap_or(0) as u16;
-        let mut spare = room.saturating_sub(rows as u16 + 2);
-        let mut reserve = |rows: u16| {
-            let fits = rows <= spare;
-            spare -= if fits { rows } else { 0 };
-            fits
-        };
-        Layout {
-            rows: rows as u16,
-            column_width: column_width as u16,
-            description_rows: if reserve(described) { described } else { 0 },
-            has_headings: groups.len() > 1 && reserve(1),
-            has_notice: reserve(1),
-            has_maxim: items().any(|(class, _)| Maxim::of(class).is_some()) && reserve(1),
-            gap: u16::from(reserve(2)),
-        }
-    }
-
-    fn height(&self) -> u16 {
-        let titles =
-            u16::from(self.has_headings) + u16::from(self.has_notice) + u16::from(self.has_maxim);
-        self.rows + self.description_rows + titles + 2 * self.gap + 2
-    }
-}
-
-/// Draws the menu over a whole screen, whose nodes `drawn` has.
+/// Draws the menu for the key `digit` over a screen. `drawn` says where that screen shows nodes.
 pub(crate) fn draw(
     context: &Context<'_>,
-    (digit, selected): (char, usize),
+    digit: char,
+    selected: usize,
     area: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let offered = action::menu_variants(digit, context.lab.map(|lab| lab.session().scenario()));
-    let offered: Vec<Item> = offered.collect();
-    let Some(&(class, chosen)) = offered.get(selected).or(offered.first()) else { return };
-    let width = usize::from(area.width.min(WIDTH_MAX).saturating_sub(4));
-    let mut groups: Vec<&[Item]> = offered.chunk_by(|a, b| a.0.name == b.0.name).collect();
+    let scenario = context.lab.map(|lab| lab.session().scenario());
+    let items: Vec<Item> = action::menu_variants(digit, scenario)
+        .map(|(class, variant)| Item { class, variant })
+        .collect();
+    let Some(&item) = items.get(selected).or(items.first()) else { return };
+
+    let width = usize::from(area.width.min(WIDTH_MAX).saturating_sub(BORDER_COLUMNS));
+    let groups = group_by_class(&items, width);
+    let nodes = node_rows(drawn, area);
+    let Placement { strip, layout } = Placement::beside(nodes, &groups, width, area);
+    draw_backdrop(context.theme, nodes, strip, area, buf);
+
+    let menu = strip.centered_horizontally(Constraint::Length(WIDTH_MAX));
+    let target = target(context, item.class);
+    // The notice names the target. If there is no room for the notice, the border does.
+    let has_notice = layout.notice_rows > 0;
+    let target_in_border = if has_notice { None } else { Some(target.as_str()) };
+    border(context, digit, target_in_border, width).render(menu, buf);
+
+    let inner = menu.inner(Margin::new(2, 1));
+    let mut canvas = Canvas { buf, theme: context.theme, area: inner };
+    if has_notice {
+        canvas.put_first_fit(inner, &[format!("{NOTICE} {target}"), target], StyleRole::Text);
+    }
+    let (_, below_notice) = split_top(inner, layout.notice_rows + layout.gap);
+    let (variants, below_variants) =
+        split_top(below_notice, layout.heading_rows + layout.variant_rows);
+    draw_variants(&groups, selected, &layout, variants, &mut canvas, drawn);
+    let (_, below_gap) = split_top(below_variants, layout.gap);
+    draw_description(item, &layout, below_gap, &mut canvas);
+}
+
+/// Divides the items into groups that each get columns of their own.
+fn group_by_class(items: &[Item], width: usize) -> Vec<&[Item]> {
     // A phone has room for one column, which the classes share.
     if width < 2 * COLUMN_MAX {
-        groups = vec![&offered];
+        return vec![items];
     }
-    let nodes = node_rows(drawn, area);
-    let least = Layout::within(0, &groups, width).height();
-    let above = nodes.y - area.y;
-    let below = area.bottom() - nodes.bottom();
-    let is_on_top = below < least && above >= least;
-    let room = if is_on_top {
-        above
-    } else if below >= least {
-        below
-    } else {
-        area.height / 2
-    };
-    let layout = Layout::within(room, &groups, width);
-    let strip = if is_on_top {
-        split_top(area, layout.height()).0
-    } else {
-        split_bottom(area, layout.height()).1
-    };
-    draw_backdrop(context.theme, nodes, strip, area, buf);
-    let place = strip.centered_horizontally(Constraint::Length(WIDTH_MAX));
-    let target = target(context, class);
-    border(context, digit, if layout.has_notice { None } else { Some(&target) }, width)
-        .render(place, buf);
-    let mut rest = place.inner(Margin::new(2, 1));
-    let mut canvas = Canvas { buf, theme: context.theme, area: rest };
-    if layout.has_notice {
-        canvas.put_first_fit(rest, &[format!("{NOTICE} {target}"), target], StyleRole::Text);
-        rest = split_top(rest, 1).1;
+    items.chunk_by(|a, b| a.class.name == b.class.name).collect()
+}
+
+/// Where the menu is, and how it is laid out there.
+struct Placement {
+    /// The rows of the screen that the menu covers.
+    strip: Rect,
+    layout: Layout,
+}
+
+impl Placement {
+    /// Puts the menu below the `nodes` if it fits there, or else above them. If it fits in neither
+    /// place, it gets the lower half of the screen.
+    fn beside(nodes: Rect, groups: &[&[Item]], width: usize, screen: Rect) -> Placement {
+        // With no spare rows, the layout has only its required parts.
+        let min_height = Layout::within(0, groups, width).height();
+        let above = nodes.y - screen.y;
+        let below = screen.bottom() - nodes.bottom();
+        if below < min_height && above >= min_height {
+            let layout = Layout::within(above, groups, width);
+            let (strip, _) = split_top(screen, layout.height());
+            return Placement { strip, layout };
+        }
+
+        let max_height = if below >= min_height { below } else { screen.height / 2 };
+        let layout = Layout::within(max_height, groups, width);
+        let (_, strip) = split_bottom(screen, layout.height());
+        Placement { strip, layout }
     }
-    let (variants, rest) =
-        split_top(split_top(rest, layout.gap).1, layout.rows + u16::from(layout.has_headings));
-    draw_variants(&groups, selected, &layout, variants, &mut canvas, drawn);
-    let (description, rest) = split_top(split_top(rest, layout.gap).1, layout.description_rows);
-    if layout.description_rows > 0 {
-        canvas.paragraph(description, StyleRole::Text, chosen.summary);
+}
+
+/// The height of each part of the menu. A part that does not fit has no rows.
+struct Layout {
+    notice_rows: u16,
+    /// The names of the classes, if there are several groups.
+    heading_rows: u16,
+    variant_rows: u16,
+    column_width: u16,
+    description_rows: u16,
+    /// The class's *maxim*, a sentence about faults of that class in general.
+    maxim_rows: u16,
+    /// The blank rows above the variants, and also below them.
+    gap: u16,
+}
+
+impl Layout {
+    /// Lays out the variants, and as many other parts as fit into `max_height`.
+    fn within(max_height: u16, groups: &[&[Item]], width: usize) -> Layout {
+        let items = || groups.iter().copied().flatten();
+        let longest_title = items().map(|item| item.variant.title().width()).max().unwrap_or(0);
+        let column_width = longest_title + ITEM_MARGIN;
+        let variant_rows = fewest_rows(groups, column_width, width) as u16;
+
+        // Reserve the rows of the longest description, so that the menu keeps its size.
+        let descriptions = items().map(|item| wrapped(item.variant.summary, width).len());
+        let longest_description = descriptions.max().unwrap_or(0) as u16;
+        let has_headings = groups.len() > 1;
+        let has_maxim = items().any(|item| Maxim::of(item.class).is_some());
+
+        // The optional parts get the spare rows in order of importance.
+        let mut spare = max_height.saturating_sub(variant_rows + BORDER_ROWS);
+        let description_rows = reserve(&mut spare, longest_description);
+        let heading_rows = if has_headings { reserve(&mut spare, 1) } else { 0 };
+        let notice_rows = reserve(&mut spare, 1);
+        let maxim_rows = if has_maxim { reserve(&mut spare, 1) } else { 0 };
+        let both_gaps = reserve(&mut spare, 2);
+        Layout {
+            notice_rows,
+            heading_rows,
+            variant_rows,
+            column_width: column_width as u16,
+            description_rows,
+            maxim_rows,
+            gap: both_gaps / 2,
+        }
     }
-    if layout.has_maxim
-        && let Some(maxim) = Maxim::of(class)
-    {
-        let text = english::sentence(wording::maxim(maxim));
-        canvas.paragraph(rest, StyleRole::Muted, &text);
+
+    fn height(&self) -> u16 {
+        let variants = self.heading_rows + self.variant_rows + 2 * self.gap;
+        BORDER_ROWS + self.notice_rows + variants + self.description_rows + self.maxim_rows
     }
+}
+
+/// Returns the fewest rows with which the columns of all groups fit side by side.
+fn fewest_rows(groups: &[&[Item]], column_width: usize, width: usize) -> usize {
+    let item_count = groups.iter().map(|group| group.len()).sum();
+    for rows in 1..item_count {
+        let columns: usize = groups.iter().map(|group| group.len().div_ceil(rows)).sum();
+        // The last column needs no gap after it.
+        if columns * column_width <= width + 1 {
+            return rows;
+        }
+    }
+    item_count
+}
+
+/// Takes `wanted` rows from `spare` if it has that many. Returns the number of rows taken.
+fn reserve(spare: &mut u16, wanted: u16) -> u16 {
+    if wanted > *spare {
+        return 0;
+    }
+    *spare -= wanted;
+    wanted
 }
 
 fn draw_variants(
@@ -156,39 +217,55 @@ fn draw_variants(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let top = area.y + u16::from(layout.has_headings);
+    let top = area.y + layout.heading_rows;
     let mut x = area.x;
     for group in groups {
-        if layout.has_headings {
-            canvas.put(x, area.y, group[0].0.title(), StyleRole::Active);
+        if layout.heading_rows > 0 {
+            canvas.put(x, area.y, group[0].class.title(), StyleRole::Active);
         }
-        for column in group.chunks(layout.rows.into()) {
-            for (y, (_, variant)) in (top..).zip(column) {
-                let at = Rect::new(x, y, layout.column_width, 1).intersection(area);
+        for column in group.chunks(layout.variant_rows.into()) {
+            for (y, item) in (top..).zip(column) {
+                let cell = Rect::new(x, y, layout.column_width, 1).intersection(area);
+                // `drawn.rows` gets one clickable area per item, so its length is this item's
+                // index.
                 let index = drawn.rows.len();
-                let (cursor, style) = if index == selected {
-                    ('▸', StyleRole::Selection)
-                } else {
-                    (' ', StyleRole::Title)
-                };
-                let letter = (StyleRole::Accent, format!("{cursor}{} ", variant.letter));
-                canvas.line(at, &[letter, (style, variant.title().to_owned())]);
-                drawn.rows.push((at, index));
+                draw_variant(item.variant, index == selected, cell, canvas);
+                drawn.rows.push((cell, index));
             }
             x += layout.column_width;
         }
     }
 }
 
-/// Returns the rows of the screen that show nodes. Without any, these are no rows at its top.
+fn draw_variant(variant: &Variant, is_selected: bool, cell: Rect, canvas: &mut Canvas<'_>) {
+    let cursor = if is_selected { '▸' } else { ' ' };
+    let style = if is_selected { StyleRole::Selection } else { StyleRole::Title };
+    let letter = (StyleRole::Accent, format!("{cursor}{} ", variant.letter));
+    canvas.line(cell, &[letter, (style, variant.title().to_owned())]);
+}
+
+/// Draws the selected variant's description and the maxim of its class, as far as they fit.
+fn draw_description(item: Item, layout: &Layout, area: Rect, canvas: &mut Canvas<'_>) {
+    let (description, below) = split_top(area, layout.description_rows);
+    if layout.description_rows > 0 {
+        canvas.paragraph(description, StyleRole::Text, item.variant.summary);
+    }
+    if layout.maxim_rows > 0
+        && let Some(maxim) = Maxim::of(item.class)
+    {
+        canvas.paragraph(below, StyleRole::Muted, &english::sentence(wording::maxim(maxim)));
+    }
+}
+
+/// Returns the rows of the screen that show nodes. Without any, returns an empty area at its top.
 fn node_rows(drawn: &Drawn, area: Rect) -> Rect {
-    // A table may repeat a node beneath its card.
+    // A table may repeat a node beneath its card, so keep the tallest area of each node.
     let mut cards: SmallMap<Address, Rect> = SmallMap::new();
-    for hit in drawn.hits.iter().filter(|hit| hit.pane == Pane::Grid) {
-        if let Selection::Member(node @ Address::Node(_)) = hit.target
-            && cards.get(&node).is_none_or(|card| hit.area.height > card.height)
+    for region in drawn.hits.iter().filter(|region| region.pane == Pane::Grid) {
+        if let Selection::Member(node @ Address::Node(_)) = region.target
+            && cards.get(&node).is_none_or(|card| region.area.height > card.height)
         {
-            cards.insert(node, hit.area);
+            cards.insert(node, region.area);
         }
     }
     match cards.into_iter().map(|(_, card)| card).reduce(Rect::union) {
@@ -207,7 +284,7 @@ fn draw_backdrop(theme: &Theme, nodes: Rect, strip: Rect, area: Rect, buf: &mut 
 }
 
 /// Returns the border, with the question at the top and the keys that answer it at the bottom. The
-/// question names the `target` if no row does.
+/// question names the `target`, if one is given.
 fn border(
     context: &Context<'_>,
     digit: char,
@@ -225,17 +302,20 @@ fn border(
     let style = context.theme.ink(StyleRole::Active);
     let question =
         Span::styled(first_fit(questions, width), style.add_modifier(Modifier::REVERSED));
+
     let key = context.keymap.key(Action::Class(digit));
-    let how = format!(" {} and Enter, or a letter ", context.hints().hint(&UP_DOWN));
-    let hints = [format!("{how}· {key} again for the first · Esc cancels "), how];
+    let choose = format!(" {} and Enter, or a letter ", context.hints().hint(&UP_DOWN));
+    let hints = [format!("{choose}· {key} again for the first · Esc cancels "), choose];
     let hint = match context.toast {
         Some(toast) => clip(&format!(" {toast} "), width).into_owned(),
         None => first_fit(hints, width),
     };
+
     let block = Block::bordered().border_type(BorderType::Thick).border_style(style);
     block.title(question).title_bottom(hint)
 }
 
+/// Says where a fault of this class would be injected.
 fn target(context: &Context<'_>, class: &Class) -> String {
     let has_target = class.variants.iter().any(|variant| variant.takes != [TargetKind::Clients]);
     match context.lab {

@@ -1,5 +1,12 @@
-//! The help overlay. Its first page has the keys of the screen in front, and the rest explains them.
+//! The help overlay, which lists the keys of the screen in front.
+//!
+//! If the keys fit on one page with their descriptions, that is all. Otherwise, and always in the
+//! lab, the first page is a grid of keys with short labels, and the descriptions follow.
+//!
+//! The *lab* is the screen of an ordinary run. A key is *idle* if it has nothing to act on now, and
+//! is then shown in parentheses.
 
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
@@ -23,6 +30,19 @@ const WIDTH_MAX: u16 = 100;
 const KEYS_WIDTH: usize = 13;
 /// The least width of a column of keys that have only a label.
 const COLUMN_MIN: usize = 25;
+/// The most columns in the grid of keys.
+const COLUMNS_MAX: usize = 3;
+/// The least width of the keys in the grid.
+const GRID_KEYS_MIN: usize = 5;
+/// The spaces in a cell of the grid: two before the keys, and one after them.
+const CELL_PADDING: usize = 3;
+/// If the box would leave fewer rows of the screen uncovered, it takes the full height, because a
+/// thin strip of the screen around it looks broken.
+const UNCOVERED_ROWS_MIN: u16 = 8;
+/// The rows that the top and the bottom border take.
+const BORDER_ROWS: u16 = 2;
+/// The columns that the left and the right border take, each with a space inside it.
+const BORDER_COLUMNS: u16 = 4;
 
 /// The paragraphs between the lab's keys and their descriptions.
 const INTRODUCTION: [&str; 4] = [
@@ -40,42 +60,142 @@ const OTHER_KEYBOARDS: &str = "If your number row produces letters such as é or
      those keys without Shift, unless the character is bound to an action, such as -. You can also \
      search for a class by name.";
 
-/// Returns the help paragraph on how to rebind keys, or `None` if there is no path for a keymap
-/// file.
-fn rebinding_help(context: &Context<'_>) -> Option<String> {
-    let (file, _) = context.options.keys.as_ref()?;
-    Some(format!(
-        "To change keys, edit {file}. For example, {{ \"run\": [\"r\", \"ctrl-r\"], \"next \
-         milestone\": [] }} binds two keys to one action and unbinds another. Use the action names \
-         listed above."
-    ))
+/// The help's text, wrapped for one size of the screen. It is cached, because wrapping takes longer
+/// than drawing a whole frame of the lab.
+#[derive(Debug)]
+pub(crate) struct Layout {
+    size: (u16, u16),
+    /// The run's status line when the layout was made. Keys become idle or usable only when that
+    /// line changes, so a different line invalidates the cache.
+    status_line: Option<String>,
+    rows: Vec<Spans>,
+    has_idle_key: bool,
+}
+
+impl Layout {
+    pub fn of(context: &Context<'_>) -> Layout {
+        let sections = screen_keys::of(context);
+        let (screen_width, _) = context.size;
+        let width = screen_width.min(WIDTH_MAX).saturating_sub(BORDER_COLUMNS);
+        Layout {
+            size: context.size,
+            status_line: context.lab.map(|lab| lab.status_line().text.clone()),
+            rows: rows(context, &sections, width.into()),
+            has_idle_key: sections
+                .iter()
+                .flat_map(|section| &section.items)
+                .any(|item| item.is_idle),
+        }
+    }
+
+    pub fn is_current(&self, context: &Context<'_>) -> bool {
+        self.size == context.size
+            && self.status_line.as_ref() == context.lab.map(|lab| &lab.status_line().text)
+    }
+
+    /// Returns the maximum scroll offset, in rows.
+    pub fn max_scroll(&self) -> usize {
+        self.rows.len().saturating_sub(page_height(self.size))
+    }
+}
+
+/// Draws the help overlay, scrolled down by `scroll` rows. Uses the `cached` layout if that is
+/// current.
+pub(crate) fn draw(
+    context: &Context<'_>,
+    cached: Option<&Layout>,
+    scroll: usize,
+    area: Rect,
+    buf: &mut Buffer,
+) {
+    let context = &Context { size: (area.width, area.height), ..*context };
+    match cached {
+        Some(layout) if layout.is_current(context) => {
+            draw_layout(context.theme, layout, scroll, area, buf);
+        }
+        _ => draw_layout(context.theme, &Layout::of(context), scroll, area, buf),
+    }
+}
+
+fn draw_layout(theme: &Theme, layout: &Layout, scroll: usize, area: Rect, buf: &mut Buffer) {
+    let rows = &layout.rows;
+    let needed = (rows.len() as u16).saturating_add(BORDER_ROWS);
+    let height = if needed + UNCOVERED_ROWS_MIN > area.height { area.height } else { needed };
+    let inner =
+        draw_centred_box(theme, area, WIDTH_MAX, height, " Help and keys (Esc closes) ", buf);
+
+    let bottom_border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
+    if scroll == 0 && layout.has_idle_key {
+        Row::new(theme)
+            .say(StyleRole::Muted, " A key in ( ) has nothing to act on now ")
+            .draw(bottom_border, buf);
+    }
+    let window = Viewport::at(scroll, rows.len(), inner.height.into());
+    let scroll_hint = window.hint();
+    if !scroll_hint.is_empty() {
+        Row::new(theme).say(StyleRole::Accent, format!(" {scroll_hint} ")).draw_right(
+            bottom_border,
+            0,
+            buf,
+        );
+    }
+
+    let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
+    draw_rows(&rows[window.range()], area, &mut Canvas { buf, theme, area });
 }
 
 /// Returns the help text as lines of at most `width` columns, each with its main style.
 pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
-    let line = |row: Spans| (row.last().map_or(StyleRole::Text, |it| it.0), spans::plain(&row));
-    rows(context, &screen_keys::of(context), width).into_iter().map(line).collect()
+    let mut lines = Vec::new();
+    for row in rows(context, &screen_keys::of(context), width) {
+        let style = row.last().map_or(StyleRole::Text, |(style, _)| *style);
+        lines.push((style, spans::plain(&row)));
+    }
+    lines
 }
 
+/// Lays out the whole help.
 fn rows(context: &Context<'_>, sections: &[HelpSection], width: usize) -> Vec<Spans> {
-    let page = usize::from(context.size.1.saturating_sub(2));
-    let described = with_headings(sections, page, |items| descriptions(items, width));
+    let page_height = page_height(context.size);
+    let described = with_headings(sections, page_height, |items| descriptions(items, width));
     let is_lab = matches!(context.front, Front::Lab(_));
-    let mut rows = described.clone();
-    if is_lab || described.len() > page {
-        rows = with_headings(sections, page, |items| grid(items, width));
-        rows.resize(page.max(rows.len() + 1), Spans::new());
-        rows.extend(if is_lab { lab_reference(context, width) } else { described });
-    }
+
+    let mut rows = if is_lab || described.len() > page_height {
+        let mut first_page = with_headings(sections, page_height, |items| grid(items, width));
+        // Pad the page with blank rows, so that the descriptions start on the next one. Add at
+        // least one row, to separate them from a grid that fills the page.
+        first_page.resize(page_height.max(first_page.len() + 1), Spans::new());
+        let later_pages = if is_lab { lab_reference(context, width) } else { described };
+        first_page.into_iter().chain(later_pages).collect()
+    } else {
+        described
+    };
+    rows.extend(glossary(context, width));
+    rows
+}
+
+/// Returns the number of rows that fit inside the box's border on a screen of this size.
+fn page_height((_, height): (u16, u16)) -> usize {
+    usize::from(height.saturating_sub(BORDER_ROWS))
+}
+
+/// Defines the terms that the screen in front uses, if it has any.
+fn glossary(context: &Context<'_>, width: usize) -> Vec<Spans> {
     let terms = match context.front {
         Front::Screen(screen) => screen.terms(),
-        Front::Incident(_) => run_offers::INCIDENT_TERMS.map(|it| (it.0, it.1.to_owned())).into(),
+        Front::Incident(_) => {
+            run_offers::INCIDENT_TERMS.map(|(term, meaning)| (term, meaning.to_owned())).into()
+        }
         _ => Vec::new(),
     };
-    if !terms.is_empty() {
-        rows.extend([Spans::new(), heading("Terms")]);
+    if terms.is_empty() {
+        return Vec::new();
     }
-    rows.extend(terms.iter().flat_map(|(term, says)| labelled(term, says, StyleRole::Text, width)));
+
+    let mut rows = vec![Spans::new(), heading("Terms")];
+    for (term, meaning) in &terms {
+        rows.extend(labelled(term, meaning, StyleRole::Text, width));
+    }
     rows
 }
 
@@ -83,35 +203,48 @@ fn heading(title: &str) -> Spans {
     vec![(StyleRole::Accent, title.to_owned())]
 }
 
-/// Lays out sections, with a blank row between them if they then still fit on the `page`.
+/// Lays out sections, with a blank row between them if they then still fit on one page.
 fn with_headings(
     sections: &[HelpSection],
-    page: usize,
+    page_height: usize,
     lay_out: impl Fn(&[HelpItem]) -> Vec<Spans>,
 ) -> Vec<Spans> {
-    let part = |it: &HelpSection| [vec![heading(it.title)], lay_out(&it.items)].concat();
-    let parts: Vec<Vec<Spans>> = sections.iter().map(part).collect();
-    let spaced = parts.join(&Spans::new());
-    if spaced.len() <= page { spaced } else { parts.concat() }
+    let blocks: Vec<Vec<Spans>> = sections
+        .iter()
+        .map(|section| [vec![heading(section.title)], lay_out(&section.items)].concat())
+        .collect();
+    let spaced = blocks.join(&Spans::new());
+    if spaced.len() <= page_height { spaced } else { blocks.concat() }
 }
 
+/// Lists keys with their descriptions.
 fn descriptions(items: &[HelpItem], width: usize) -> Vec<Spans> {
-    items.iter().flat_map(|it| labelled(&it.keys, &it.says, StyleRole::Text, width)).collect()
+    items
+        .iter()
+        .flat_map(|item| labelled(&item.keys, &item.description, StyleRole::Text, width))
+        .collect()
 }
 
 /// Lists keys with their labels, in as many columns as fit.
 fn grid(items: &[HelpItem], width: usize) -> Vec<Spans> {
-    let keys_width = items.iter().map(|it| it.keys.width()).max().unwrap_or(0).max(5);
-    let widest = items.iter().map(|it| it.label.width() + keys_width + 3).max().unwrap_or(0);
-    let columns = (width / widest.max(COLUMN_MIN)).clamp(1, 3);
-    let cell = |it: &HelpItem| {
-        let label = padded(&it.label, (width / columns).saturating_sub(keys_width + 3));
-        [
-            (StyleRole::Title, format!("  {} ", padded(&it.keys, keys_width))),
-            (if it.is_idle { StyleRole::Muted } else { StyleRole::Text }, label),
-        ]
-    };
-    items.chunks(columns).map(|row| row.iter().flat_map(cell).collect()).collect()
+    let widest_keys = items.iter().map(|item| item.keys.width()).max().unwrap_or(0);
+    let widest_label = items.iter().map(|item| item.label.width()).max().unwrap_or(0);
+    let keys_width = widest_keys.max(GRID_KEYS_MIN);
+    let cell_width = (keys_width + widest_label + CELL_PADDING).max(COLUMN_MIN);
+    let columns = (width / cell_width).clamp(1, COLUMNS_MAX);
+    let label_width = (width / columns).saturating_sub(keys_width + CELL_PADDING);
+
+    let mut rows = Vec::new();
+    for row_items in items.chunks(columns) {
+        let mut row = Spans::new();
+        for item in row_items {
+            let style = if item.is_idle { StyleRole::Muted } else { StyleRole::Text };
+            row.push((StyleRole::Title, format!("  {} ", padded(&item.keys, keys_width))));
+            row.push((style, padded(&item.label, label_width)));
+        }
+        rows.push(row);
+    }
+    rows
 }
 
 /// Wraps `text` beside `label`.
@@ -124,96 +257,43 @@ fn labelled(label: &str, text: &str, style: StyleRole, width: usize) -> Vec<Span
 fn lab_reference(context: &Context<'_>, width: usize) -> Vec<Spans> {
     let paragraph = |text: &str| spans::paragraph(StyleRole::Text, text, width);
     let mut rows: Vec<Spans> = INTRODUCTION.into_iter().flat_map(paragraph).collect();
-    let describe = |command: Command| {
-        let entry = command.definition();
-        let keys = context.hints().names(entry.command).collect::<Vec<_>>().join(" ");
-        let is_available = entry.command.unavailable_reason(context).is_none();
-        let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
-        let keys = if keys.is_empty() { "(search)" } else { &keys };
-        labelled(keys, &format!("{}: {}", entry.name, entry.says), style, width)
-    };
+
     for group in Group::ALL {
-        let entries = Command::advertised().filter(|it| it.scopes.contains(&Scope::Lab));
         rows.extend([Spans::new(), heading(group.title())]);
-        rows.extend(entries.filter(|it| it.group == group).flat_map(|it| describe(it.command)));
+        for definition in Command::advertised() {
+            if definition.group == group && definition.scopes.contains(&Scope::Lab) {
+                rows.extend(describe_command(context, definition.command, width));
+            }
+        }
     }
+
     rows.extend([Spans::new(), heading("Keyboard")]);
-    for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(rebinding_help(context)) {
+    rows.extend(paragraph(OTHER_KEYBOARDS));
+    if let Some(text) = rebinding_help(context) {
         rows.extend(paragraph(&text));
     }
     rows
 }
 
-/// The help's text, wrapped for one size of the screen. That takes longer than a whole frame of the lab.
-#[derive(Debug)]
-pub(crate) struct Layout {
-    size: (u16, u16),
-    /// The run's status line. The keys that have something to act on change only with that.
-    news: Option<String>,
-    rows: Vec<Spans>,
-    has_idle_key: bool,
+fn describe_command(context: &Context<'_>, command: Command, width: usize) -> Vec<Spans> {
+    let definition = command.definition();
+    let bound_keys = context.hints().names(definition.command).join(" ");
+    // A command without a key can still be run from the search palette.
+    let keys = if bound_keys.is_empty() { "(search)" } else { &bound_keys };
+    let is_available = definition.command.unavailable_reason(context).is_none();
+    let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
+    labelled(keys, &format!("{}: {}", definition.name, definition.says), style, width)
 }
 
-impl Layout {
-    pub fn of(context: &Context<'_>) -> Layout {
-        let sections = screen_keys::of(context);
-        let width = context.size.0.min(WIDTH_MAX).saturating_sub(4);
-        Layout {
-            size: context.size,
-            news: context.lab.map(|lab| lab.status_line().text.clone()),
-            rows: rows(context, &sections, width.into()),
-            has_idle_key: sections.iter().flat_map(|part| &part.items).any(|item| item.is_idle),
-        }
-    }
-
-    pub fn is_current(&self, context: &Context<'_>) -> bool {
-        self.size == context.size
-            && self.news.as_ref() == context.lab.map(|lab| &lab.status_line().text)
-    }
-
-    /// Returns the maximum scroll offset, in rows.
-    pub fn max_scroll(&self) -> usize {
-        self.rows.len().saturating_sub(usize::from(self.size.1.saturating_sub(2)))
-    }
-}
-
-/// Draws the help overlay, scrolled down by `scroll` rows. Uses the `kept` layout if that is current.
-pub(crate) fn draw(
-    context: &Context<'_>,
-    kept: Option<&Layout>,
-    scroll: usize,
-    area: Rect,
-    buf: &mut Buffer,
-) {
-    let context = &Context { size: (area.width, area.height), ..*context };
-    match kept {
-        Some(layout) if layout.is_current(context) => {
-            draw_layout(context.theme, layout, scroll, area, buf);
-        }
-        _ => draw_layout(context.theme, &Layout::of(context), scroll, area, buf),
-    }
-}
-
-fn draw_layout(theme: &Theme, layout: &Layout, scroll: usize, area: Rect, buf: &mut Buffer) {
-    let rows = &layout.rows;
-    let height = (rows.len() as u16).saturating_add(2);
-    // A box that leaves a few rows of the screen above and beneath it looks broken.
-    let height = if height + 8 > area.height { area.height } else { height };
-    let inner =
-        draw_centred_box(theme, area, WIDTH_MAX, height, " Help and keys (Esc closes) ", buf);
-    let border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
-    if scroll == 0 && layout.has_idle_key {
-        Row::new(theme)
-            .say(StyleRole::Muted, " A key in ( ) has nothing to act on now ")
-            .draw(border, buf);
-    }
-    let window = Viewport::at(scroll, rows.len(), inner.height.into());
-    let hidden = window.hint();
-    if !hidden.is_empty() {
-        Row::new(theme).say(StyleRole::Accent, format!(" {hidden} ")).draw_right(border, 0, buf);
-    }
-    let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };
-    draw_rows(&rows[window.range()], area, &mut Canvas { buf, theme, area });
+/// Returns the help paragraph on how to rebind keys, or `None` if there is no path for a keymap
+/// file.
+fn rebinding_help(context: &Context<'_>) -> Option<String> {
+    let (file, _) = context.options.keys.as_ref()?;
+    Some(format!(
+        "To change keys, edit {file}. For example, {{ \"run\": [\"r\", \"ctrl-r\"], \"next \
+         milestone\": [] }} binds two keys to one action and unbinds another. Use the action names \
+         listed above."
+    ))
 }
 
 #[cfg(test)]

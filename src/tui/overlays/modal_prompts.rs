@@ -67,6 +67,14 @@ impl Ask {
     }
 }
 
+/// The contents of a prompt that is a menu.
+pub(crate) struct PromptList {
+    pub title: &'static str,
+    pub items: Vec<String>,
+    /// An index into `items`.
+    pub selected: usize,
+}
+
 impl Prompt {
     /// Creates an empty text prompt.
     pub fn text(ask: Ask) -> Prompt {
@@ -75,37 +83,46 @@ impl Prompt {
 
     /// Creates a prompt that lists the session's branches.
     pub fn branches(session: &Session) -> Prompt {
-        let line = |(name, left, reaches): (String, Option<crate::lab::Position>, _)| {
-            let reaches: crate::lab::Position = reaches;
-            match left {
-                Some(left) => {
-                    format!("{name}: from {} to {}", left.at, reaches.at)
-                }
-                None => format!("{name}: up to {}", reaches.at),
-            }
-        };
-        Prompt::Branch { items: session.branches().into_iter().map(line).collect(), selected: 0 }
+        let mut items = Vec::new();
+        for (name, fork, end) in session.branches() {
+            items.push(match fork {
+                Some(fork) => format!("{name}: from {} to {}", fork.at, end.at),
+                None => format!("{name}: up to {}", end.at),
+            });
+        }
+        Prompt::Branch { items, selected: 0 }
     }
 
     /// Returns the title, items and selected index of a list prompt, or `None` for other prompts.
-    /// `groups` has the heading of each comparison, unless another program has listed them.
-    pub(crate) fn list(&self, groups: &[Group]) -> Option<(&'static str, Vec<String>, usize)> {
+    /// `groups` has the group of each comparison. If the lengths differ, as they may for a prompt
+    /// that a user of the library has built, each group is derived from its comparison instead.
+    pub(crate) fn list(&self, groups: &[Group]) -> Option<PromptList> {
         match self {
-            Prompt::Branch { items, selected } => {
-                Some((" Switch to which branch? ", items.clone(), *selected))
-            }
-            Prompt::Other { items, selected } => {
-                let mut lines = Vec::new();
-                let mut previous = None;
-                for (index, item) in items.iter().enumerate() {
-                    let group =
-                        if groups.len() == items.len() { groups[index] } else { Group::of(item) };
-                    let is_first = previous.replace(group) != Some(group);
-                    lines.push(format!("{:12}{item}", if is_first { group.heading() } else { "" }));
-                }
-                Some((" Compare with the same run … (Enter chooses) ", lines, *selected))
-            }
+            Prompt::Branch { items, selected } => Some(PromptList {
+                title: " Switch to which branch? ",
+                items: items.clone(),
+                selected: *selected,
+            }),
+            Prompt::Other { items, selected } => Some(PromptList {
+                title: " Compare with the same run … (Enter chooses) ",
+                items: comparison_lines(items, groups),
+                selected: *selected,
+            }),
             _ => None,
         }
     }
+}
+
+/// Lists comparisons, with a heading beside the first of each group.
+fn comparison_lines(comparisons: &[RunVariant], groups: &[Group]) -> Vec<String> {
+    let has_groups = groups.len() == comparisons.len();
+    let mut lines = Vec::new();
+    let mut previous = None;
+    for (index, comparison) in comparisons.iter().enumerate() {
+        let group = if has_groups { groups[index] } else { Group::of(comparison) };
+        let heading = if previous == Some(group) { "" } else { group.heading() };
+        lines.push(format!("{heading:12}{comparison}"));
+        previous = Some(group);
+    }
+    lines
 }

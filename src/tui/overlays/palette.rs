@@ -1,35 +1,41 @@
-//! The search palette: glossary terms, actions, fault variants, themes, lessons, scenarios and the
-//! open run's settings.
+//! The search palette, which finds glossary terms, actions, fault variants, themes, lessons,
+//! scenarios and the open run's settings.
+//!
+//! Its text field also takes a setting (`nodes=4`) and a *sentence*, which is a command for manual
+//! mode (`n2 times out`). In that mode the clock is stopped, and the user directs each event.
+//! This module has the palette's state and its search, and `palette_drawing` draws it.
+//!
+//! `Item` is public and cannot get new fields, so some kinds of item are encoded in its old ones:
+//!
+//! | Kind of item | `action` | Identified by |
+//! |---|---|---|
+//! | Setting | `Action::Compare` | `key` is `SETTING` |
+//! | Command that has no `Action` | `Action::Palette` | `name` |
+//! | *Place*, an entry of the home screen | `Action::Home` | `name`, and its kind in `key` |
+//! | Lesson or scenario file | `Action::Listed` | The index into `home_entries` |
 
 use std::borrow::Cow;
 
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher};
-use ratatui::buffer::Buffer;
-use ratatui::layout::{Constraint, Margin, Position, Rect};
 use tui_input::Input;
 
+pub(crate) use super::palette_drawing::draw;
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::scenario::builtin;
 use crate::lab::what_if::settings::Setting;
 use crate::lessons::glossary::{Term, contains_words};
 use crate::lessons::{LESSONS, glossary};
-use crate::sim::collections::Sort;
+use crate::sim::Address;
 use crate::sim::script::Sentence;
 use crate::tui::home::places;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
-use crate::tui::lab::setting_form::{self, Entry};
+use crate::tui::lab::setting_form::Entry;
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
-use crate::tui::screen_context::{Context, Place, builtin_content};
-use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::drawing::{draw_centred_box, put};
-use crate::tui::widgets::paragraphs::{Prose, split_top};
-use crate::tui::widgets::scroll::Viewport;
-use crate::tui::widgets::styled_row::{Row, clip};
-use crate::tui::widgets::theme::{StyleRole, THEMES};
+use crate::tui::screen_context::{Context, SearchEntry};
+use crate::tui::widgets::theme::THEMES;
 
 /// Maximum length of a search, in characters.
 const QUERY_MAX: usize = 64;
@@ -37,14 +43,8 @@ const QUERY_MAX: usize = 64;
 const SETTINGS_MAX: usize = 8;
 /// The `Item::key` of a setting.
 const SETTING: &str = "setting";
-/// Maximum width of the palette, in columns.
-const WIDTH_MAX: u16 = 120;
-/// Maximum height of the palette, in rows.
-const HEIGHT_MAX: u16 = 28;
-/// Minimum number of rows for the description of the selected item.
-const DESCRIPTION_ROWS: u16 = 6;
-/// Minimum palette width at which each search result also shows a one-line summary.
-const SUMMARY_WIDTH_MIN: u16 = 92;
+/// The number of results that a paging key skips.
+const PAGE_ROWS: usize = 10;
 pub(crate) const NO_MATCH: &str = "No matches.";
 
 /// An entry in the palette.
@@ -79,16 +79,17 @@ pub struct Palette {
 }
 
 impl Palette {
-    /// Returns whether the text is for manual mode, and not a search.
+    /// Returns whether the text is a sentence for manual mode, and not a search.
     pub(crate) fn is_sentence(&self, context: &Context<'_>) -> bool {
         let text = self.input.value();
-        let has_address =
-            text.split_whitespace().any(|word| word.parse::<crate::sim::Address>().is_ok());
+        let has_address = text.split_whitespace().any(|word| word.parse::<Address>().is_ok());
+        // In manual mode, treat text that does not parse as a mistyped sentence if it names a node
+        // or client, or matches no item. The palette then shows what is wrong with it.
         let is_attempt =
             context.front.scope() == Scope::Manual && (self.found.is_empty() || has_address);
-        (is_attempt || Sentence::parse(text).is_some())
-            && Entry::read(text).is_none()
-            && Command::Manual.unavailable_reason(context).is_none()
+        let looks_like_sentence = is_attempt || Sentence::parse(text).is_some();
+        let is_setting = Entry::read(text).is_some();
+        looks_like_sentence && !is_setting && Command::Manual.unavailable_reason(context).is_none()
     }
 
     /// Opens the palette with every item listed.
@@ -106,10 +107,11 @@ impl Palette {
             Code::Char('n') if control => self.selected = (self.selected + 1).min(last),
             Code::Up => self.selected = self.selected.saturating_sub(1),
             Code::Down => self.selected = (self.selected + 1).min(last),
-            Code::PageUp => self.selected = self.selected.saturating_sub(10),
-            Code::PageDown => self.selected = (self.selected + 10).min(last),
+            Code::PageUp => self.selected = self.selected.saturating_sub(PAGE_ROWS),
+            Code::PageDown => self.selected = (self.selected + PAGE_ROWS).min(last),
             Code::Enter => return PaletteRequest::Choose(self.selected),
             Code::Tab => return PaletteRequest::Complete,
+            // Ignore further characters once the text has reached its maximum length.
             Code::Char(_) if !control && self.is_full() => {}
             _ => {
                 type_into(&mut self.input, key);
@@ -141,6 +143,11 @@ pub(crate) enum PaletteRequest {
 }
 
 impl Item {
+    /// Creates an item that has no key and is always available.
+    fn named(action: Action, name: String) -> Item {
+        Item { action, name, key: String::new(), reason: None }
+    }
+
     pub(crate) fn of_setting(setting: &Setting) -> Item {
         let name = setting.name.clone();
         Item { action: Action::Compare, name, key: SETTING.to_owned(), reason: None }
@@ -150,20 +157,25 @@ impl Item {
         self.action == Action::Compare && self.key == SETTING
     }
 
-    fn setting<'a>(&self, context: &Context<'a>) -> Option<&'a Setting> {
+    pub(super) fn setting<'a>(&self, context: &Context<'a>) -> Option<&'a Setting> {
         let form = context.settings?.as_ref().ok()?;
         if self.is_setting() { form.settings.named(&self.name) } else { None }
     }
 
-    /// Returns the command that the item stands for. `Item` is released, so a command that has no
-    /// `Action` is listed as `Action::Palette`, under the name that it has in a keymap file.
+    /// Returns the command that the item stands for. A command that has no `Action` is looked up by
+    /// the name that it has in a keymap file.
     pub(crate) fn command(&self) -> Command {
-        let named = (self.action == Action::Palette).then(|| Command::find(&self.name));
-        named.flatten().unwrap_or(self.action.into())
+        if self.action == Action::Palette
+            && let Some(command) = Command::find(&self.name)
+        {
+            return command;
+        }
+        self.action.into()
     }
 
-    /// Returns the home screen's entry that the item opens. Such an item is listed as `Action::Home`.
-    pub(crate) fn place(&self, context: &Context<'_>) -> Option<Place> {
+    /// Returns the home screen's entry that the item opens. Such an item is listed as
+    /// `Action::Home`.
+    pub(crate) fn place(&self, context: &Context<'_>) -> Option<SearchEntry> {
         if self.action != Action::Home {
             return None;
         }
@@ -172,340 +184,238 @@ impl Item {
     }
 
     /// Lists the names that the item's command had in earlier releases.
-    fn former_names(&self) -> impl Iterator<Item = &'static str> {
-        let id = self.action.entry().filter(|it| it.name == self.name).map(|it| it.id);
-        action::FORMER_NAMES.iter().filter(move |it| Some(it.1) == id).map(|it| it.0)
+    pub(super) fn former_names(&self) -> impl Iterator<Item = &'static str> {
+        let entry = self.action.entry().filter(|entry| entry.name == self.name);
+        let action_id = entry.map(|entry| entry.id);
+        action::FORMER_NAMES
+            .iter()
+            .filter(move |(_, id)| Some(*id) == action_id)
+            .map(|(name, _)| *name)
     }
 
     /// Returns the title of a built-in lesson, by which it is shown and found.
-    fn lesson_title(&self, context: &Context<'_>) -> Option<&'static str> {
-        let Action::Listed(place) = self.action else { return None };
-        let listed = context.home_entries.get(place).filter(|it| it.room == EntryKind::Lesson)?;
-        builtin::field(LESSONS.iter().find(|(name, _)| *name == listed.name)?.1, "title")
+    pub(super) fn lesson_title(&self, context: &Context<'_>) -> Option<&'static str> {
+        let file = self.file(context).filter(|file| file.room == EntryKind::Lesson)?;
+        let (_, source) = LESSONS.iter().find(|(name, _)| *name == file.name)?;
+        builtin::field(source, "title")
     }
 
     /// Returns the item's entry if it is a built-in scenario, which is shown by its title.
-    fn scenario<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
-        let Action::Listed(place) = self.action else { return None };
-        let listed = context.home_entries.get(place)?;
-        (listed.room == EntryKind::Scenario && builtin::find(&listed.name).is_some())
-            .then_some(listed)
+    pub(super) fn scenario<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
+        let file = self.file(context).filter(|file| file.room == EntryKind::Scenario)?;
+        builtin::find(&file.name).is_some().then_some(file)
     }
 
-    fn term(&self) -> Option<&'static Term> {
+    /// Returns the lesson or scenario file that the item opens.
+    pub(super) fn file<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
+        let Action::Listed(index) = self.action else { return None };
+        context.home_entries.get(index)
+    }
+
+    pub(super) fn term(&self) -> Option<&'static Term> {
         if let Action::Term(index) = self.action { glossary::terms().nth(index) } else { None }
     }
 }
 
-fn known_places<'a>(context: &Context<'a>) -> Cow<'a, [Place]> {
-    context.places.map_or_else(|| places::all(context).into(), Cow::Borrowed)
+/// Returns the home screen's entries, from the context if it has them.
+fn known_places<'a>(context: &Context<'a>) -> Cow<'a, [SearchEntry]> {
+    context.search_entries.map_or_else(|| places::all(context).into(), Cow::Borrowed)
 }
 
 /// Returns every item that the palette offers.
 pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
-    let actions = Command::advertised().filter_map(|definition| {
-        let (command, reason) = (definition.command, context.refusal(definition.command));
+    let mut items = command_items(context);
+    if context.front.scope() == Scope::Lab {
+        items.extend(fault_items(context));
+    }
+    for (index, (name, _)) in THEMES.iter().enumerate() {
+        items.push(Item::named(Action::Themed(index), format!("{name} theme")));
+    }
+    for (index, term) in glossary::terms().enumerate() {
+        items.push(Item::named(Action::Term(index), term.name.clone()));
+    }
+    for place in known_places(context).iter() {
+        let item = Item::named(Action::Home, place.name.clone());
+        items.push(Item { key: place.kind.to_owned(), ..item });
+    }
+    for (index, file) in context.home_entries.iter().enumerate() {
+        if file.room != EntryKind::Replay {
+            items.push(Item::named(Action::Listed(index), searchable_name(file)));
+        }
+    }
+    items
+}
+
+fn command_items(context: &Context<'_>) -> Vec<Item> {
+    let mut items = Vec::new();
+    for definition in Command::advertised() {
+        let command = definition.command;
+        let reason = context.refusal(command);
+        // Leave out the commands that control a talk.
+        let is_usable = reason.is_none() && !command.applies_in(Scope::Talk);
         // The lab also lists those of its own commands that do not work now, with the reason.
         let is_in_lab = context.front.scope() == Scope::Lab && command.applies_in(Scope::Lab);
-        let is_listed = is_in_lab || reason.is_none() && !command.applies_in(Scope::Talk);
-        is_listed.then(|| Item {
-            action: command.as_released().unwrap_or(Action::Palette),
-            name: definition.name.to_owned(),
-            key: context.hints().name(command),
-            reason,
-        })
-    });
+        if is_usable || is_in_lab {
+            items.push(Item {
+                action: command.as_released().unwrap_or(Action::Palette),
+                name: definition.name.to_owned(),
+                key: context.hints().name(command),
+                reason,
+            });
+        }
+    }
+    items
+}
+
+/// Lists the fault variants that the menus of all digit keys offer.
+fn fault_items(context: &Context<'_>) -> Vec<Item> {
     let scenario = context.lab.map(|lab| lab.session().scenario());
-    let variants = ('1'..='9').filter(|_| context.front.scope() == Scope::Lab).flat_map(|digit| {
-        action::menu_variants(digit, scenario).map(|(class, variant)| {
+    let mut items = Vec::new();
+    for digit in '1'..='9' {
+        for (class, variant) in action::menu_variants(digit, scenario) {
             let action = Action::Inject(class.digit, variant.letter);
-            let digit = context.keymap.key(Action::Class(class.digit));
-            Item {
+            let class_key = context.keymap.key(Action::Class(class.digit));
+            items.push(Item {
                 action,
                 name: format!("{}: {}", class.title(), variant.title()),
-                key: format!("{digit} {}", variant.letter),
+                key: format!("{class_key} {}", variant.letter),
                 reason: Command::from(action).unavailable_reason(context),
-            }
-        })
-    });
-    let listed = context.home_entries.iter().enumerate();
-    let listed =
-        listed.filter(|(_, listed)| listed.room != EntryKind::Replay).map(|(place, listed)| {
-            let named =
-                listed.room != EntryKind::Scenario || listed.name.starts_with(listed.protocol);
-            let name = if named { String::new() } else { format!("{} ", listed.protocol) };
-            Item {
-                action: Action::Listed(place),
-                name: format!("{name}{}", listed.name),
-                key: String::new(),
-                reason: None,
-            }
-        });
-    let themes = THEMES.iter().enumerate().map(|(place, (name, _))| Item {
-        action: Action::Themed(place),
-        name: format!("{name} theme"),
-        key: String::new(),
-        reason: None,
-    });
-    let terms = glossary::terms().enumerate().map(|(index, term)| Item {
-        action: Action::Term(index),
-        name: term.name.clone(),
-        key: String::new(),
-        reason: None,
-    });
-    let places = known_places(context);
-    let places = places.iter().map(|place| Item {
-        action: Action::Home,
-        name: place.name.clone(),
-        key: place.kind.to_owned(),
-        reason: None,
-    });
-    actions.chain(variants).chain(themes).chain(terms).chain(places).chain(listed).collect()
+            });
+        }
+    }
+    items
+}
+
+/// Returns a file's name. That of a scenario always begins with its protocol.
+fn searchable_name(file: &HomeEntry) -> String {
+    if file.room == EntryKind::Scenario && !file.name.starts_with(file.protocol) {
+        return format!("{} {}", file.protocol, file.name);
+    }
+    file.name.clone()
 }
 
 /// Returns the matches for `query`, best first: exact matches (available actions, then glossary
 /// terms), names that contain every word of the query, and then fuzzy matches.
 pub(crate) fn search(context: &Context<'_>, query: &str) -> Vec<Item> {
-    let mut matcher = Matcher::new(Config::DEFAULT);
-    let pattern = Pattern::parse(query, CaseMatching::Ignore, Normalization::Smart);
-    let all = all_items(context);
-    let found = pattern.match_list(&all, &mut matcher);
-    let mut found: Vec<Item> = found.into_iter().map(|(item, _)| item.clone()).collect();
-    let exact = glossary::find(query);
-    let is_exact = |term: &Term| exact.is_some_and(|exact| exact.name == term.name);
-    for item in all {
-        let has_alias = item.term().is_some_and(|term| is_exact(term) || term.matches(query));
-        let has_title = item.scenario(context).is_some_and(|it| contains_words(&it.line, query));
-        let has_name = item
-            .former_names()
-            .chain(item.lesson_title(context))
-            .any(|it| contains_words(it, query));
-        if (has_alias || has_title || has_name) && !found.contains(&item) {
+    let items = all_items(context);
+    let mut found = fuzzy_matches(&items, query);
+
+    let search = Search { context, query, exact_term: glossary::find(query) };
+    for item in items {
+        if search.matches_other_name(&item) && !found.contains(&item) {
             found.push(item);
         }
     }
-    // A service graph has hundreds of settings, which a fuzzy match would bring up for any word.
+    // Match settings separately, and take only a few. A service graph has hundreds, and a fuzzy
+    // match would bring some up for any word.
     if let Some(Ok(form)) = context.settings
         && !query.trim().is_empty()
     {
         found.extend(form.matches(query).into_iter().take(SETTINGS_MAX).map(Item::of_setting));
     }
-    found.order_by_cached_key(|item| {
-        let is_action =
-            item.action.entry().is_some() && item.reason.is_none() && !item.is_setting();
-        let title = item.lesson_title(context);
-        let closeness = match item.term() {
-            None if is_action && same_name(&item.name, query) => 0,
-            None if is_action && item.former_names().any(|it| same_name(it, query)) => 0,
-            Some(term) if is_exact(term) => 1,
-            None if title.into_iter().chain([&*item.name]).any(|it| same_name(it, query)) => 2,
-            _ if title.into_iter().chain([&*item.name]).any(|it| contains_words(it, query)) => 3,
-            Some(term) if term.matches(query) => 4,
-            _ => 5,
-        };
-        let kind =
-            (matches!(item.action, Action::Listed(_)), item.term().is_some(), item.is_setting());
-        (closeness, item.reason.is_some(), kind)
+
+    // The sort is stable, so items that tie keep the order of the fuzzy match.
+    found.sort_by_cached_key(|item| {
+        let is_unavailable = item.reason.is_some();
+        (search.closeness(item), is_unavailable, Category::of(item))
     });
     found
 }
 
-pub(crate) fn draw(
-    context: &Context<'_>,
-    palette: &Palette,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let theme = context.theme;
-    let mut place = area.centered(Constraint::Length(WIDTH_MAX), Constraint::Length(HEIGHT_MAX));
-    let status = setting_status(context, palette, place.width.saturating_sub(4));
-    if let Some(status) = &status {
-        // The box keeps its top, and uncovers as much of the run as it can.
-        let rows = palette.found.len().min(HEIGHT_MAX.into()) as u16;
-        place.height = place.height.min(3 + status.height() + rows);
-    }
-    let title = if status.is_some() { " Change a setting " } else { " Search " };
-    let inner =
-        draw_centred_box(theme, place, WIDTH_MAX, HEIGHT_MAX, title, buf).inner(Margin::new(1, 0));
-    if inner.height < 2 || inner.width < 4 {
-        return;
-    }
-    draw_input(context, palette, inner, buf, drawn);
-    let body = split_top(inner, 1).1;
-    if let Some(status) = status {
-        let (text, list) = split_top(body, status.height());
-        status.draw(text, buf);
-        draw_items(context, palette, list, buf, drawn);
-    } else if palette.is_sentence(context) {
-        let error = context.lab.and_then(|lab| lab.read_sentence(palette.input.value()).err());
-        let text = error.as_deref().unwrap_or("Enter carries this out.");
-        Canvas { buf, theme, area }.paragraph(body, StyleRole::Text, text);
-    } else {
-        draw_results(context, palette, body, buf, drawn);
-    }
+/// Returns the items whose names match `query` fuzzily, best first.
+fn fuzzy_matches(items: &[Item], query: &str) -> Vec<Item> {
+    let mut matcher = Matcher::new(Config::DEFAULT);
+    let pattern = Pattern::parse(query, CaseMatching::Ignore, Normalization::Smart);
+    pattern.match_list(items, &mut matcher).into_iter().map(|(item, _)| item.clone()).collect()
 }
 
-/// Lays out the text beneath a typed setting. Returns `None` for any other text.
-fn setting_status<'a>(context: &Context<'a>, palette: &Palette, width: u16) -> Option<Prose<'a>> {
-    let entry = Entry::read(palette.input.value())?;
-    Some(setting_form::status(context.settings?, &entry, context.theme, width))
+/// How well an item matches a query, best first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Closeness {
+    ExactAction,
+    ExactTerm,
+    ExactName,
+    /// The name or title contains every word of the query.
+    AllWords,
+    /// An alias of a glossary term matches.
+    Alias,
+    Fuzzy,
 }
 
-fn draw_input(
-    context: &Context<'_>,
-    palette: &Palette,
-    inner: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let theme = context.theme;
-    put(buf, inner, 0, ":", theme.ink(StyleRole::Accent));
-    let width = usize::from(inner.width) - 3;
-    let scroll = palette.input.visual_scroll(width);
-    let typed: String = palette.input.value().chars().skip(scroll).collect();
-    let line = Rect { x: inner.x + 2, width: inner.width - 2, ..inner };
-    put(buf, line, 0, &typed, theme.ink(StyleRole::Text));
-    if typed.is_empty() {
-        let hint = match context.settings {
-            _ if context.front.scope() == Scope::Manual => {
-                "type a sentence, such as: n2 times out, or a setting, such as: nodes=4"
-            }
-            Some(Ok(_)) if context.has_earlier_settings => {
-                "type a search or a setting, or press Up for an earlier setting"
-            }
-            Some(Ok(_)) => "type a lesson, outage, scenario, term, action or setting (name=value)",
-            _ => "type a lesson, outage, scenario, term or action",
-        };
-        let hint = clip(hint, width);
-        put(buf, line, 0, &hint, theme.ink(StyleRole::Muted));
-    }
-    let cursor = palette.input.visual_cursor().saturating_sub(scroll).min(width) as u16;
-    drawn.cursor = Some(Position::new(line.x + cursor, line.y));
+/// The order of items that match equally well.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Category {
+    Command,
+    Setting,
+    Term,
+    File,
 }
 
-/// Draws the results that fit into `area`.
-fn draw_items(
-    context: &Context<'_>,
-    palette: &Palette,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) -> Viewport {
-    let window = Viewport::around(palette.selected, palette.found.len(), area.height.into());
-    for (row, place) in area.rows().zip(window.range()) {
-        draw_item(context, &palette.found[place], place == palette.selected, row, buf);
-        drawn.rows.push((row, place));
-    }
-    window
-}
-
-/// Draws the results of a search, and the description of the selected one.
-fn draw_results(
-    context: &Context<'_>,
-    palette: &Palette,
-    body: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let theme = context.theme;
-    let Some(selected) = palette.found.get(palette.selected) else {
-        return put(buf, body, 0, NO_MATCH, theme.ink(StyleRole::Muted));
-    };
-    let about = item_details(context, selected, body.width);
-    let room = body.height.saturating_sub(about.height().max(DESCRIPTION_ROWS) + 1).max(1);
-    let window = draw_items(context, palette, split_top(body, room).0, buf, drawn);
-    let (rule, below) = split_top(split_top(body, window.shown as u16).1, 1);
-    put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.ink(StyleRole::Border));
-    let hidden = window.hint();
-    if !hidden.is_empty() {
-        Row::new(theme).say(StyleRole::Muted, format!(" {hidden}")).draw_right(rule, 0, buf);
-    }
-    about.draw(below, buf);
-}
-
-/// Draws one row of the list: the item's key or kind, its name, and a summary if there is room.
-fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, buf: &mut Buffer) {
-    let kind = match item.action {
-        Action::Term(_) => "term",
-        Action::Listed(place) => match context.home_entries.get(place) {
-            Some(listed) if listed.room == EntryKind::Lesson => "lesson",
-            _ => "scenario",
-        },
-        _ => &item.key,
-    };
-    let mut text = format!("{kind:<9} {}", item.lesson_title(context).unwrap_or(&item.name));
-    if let Some(scenario) = item.scenario(context) {
-        text = format!("{kind:<9} {}: {}", scenario.protocol, scenario.line);
-    } else if let Some(setting) = item.setting(context) {
-        text = format!("{text} = {}", setting.shown());
-    } else if area.width >= SUMMARY_WIDTH_MIN {
-        text = format!("{text:<48}  {}", summary(context, item));
-    }
-    let width = usize::from(area.width);
-    let style = match item.reason {
-        _ if is_selected => StyleRole::Selection,
-        Some(_) => StyleRole::Muted,
-        None => StyleRole::Text,
-    };
-    put(buf, area, 0, &format!("{:<width$}", clip(&text, width)), context.theme.ink(style));
-}
-
-/// Lays out the text shown below the results for the selected item: its description and, if it is
-/// unavailable, why.
-fn item_details<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a> {
-    let mut prose = Prose::new(context.theme, width);
-    prose.add_paragraph(0, StyleRole::Text, &summary(context, item));
-    for name in item.former_names() {
-        prose.add_paragraph(1, StyleRole::Muted, &format!("Formerly called \"{name}\"."));
-    }
-    if let Some(scenario) = item.scenario(context) {
-        prose.add_paragraph(0, StyleRole::Muted, &format!("Name: {}", scenario.name));
-    }
-    if let Some(reason) = item.reason {
-        prose.add_paragraph(0, StyleRole::Muted, &format!("Unavailable: {reason}"));
-    }
-    if let Some(term) = item.term() {
-        if !term.aliases.is_empty() {
-            prose.add_paragraph(2, StyleRole::Muted, &format!("Also: {}", term.aliases.join(", ")));
+impl Category {
+    fn of(item: &Item) -> Category {
+        if matches!(item.action, Action::Listed(_)) {
+            Category::File
+        } else if item.term().is_some() {
+            Category::Term
+        } else if item.is_setting() {
+            Category::Setting
+        } else {
+            Category::Command
         }
-        prose.add_paragraph(
-            1,
-            StyleRole::Accent,
-            &format!("Enter opens {}", builtin_content::example_label(&term.see)),
-        );
     }
-    prose
 }
 
-/// Returns a term's definition, or the description of any other item.
-fn summary(context: &Context<'_>, item: &Item) -> String {
-    if let Some(place) = item.place(context) {
-        return place.about;
+/// Compares items with one query.
+struct Search<'a> {
+    context: &'a Context<'a>,
+    query: &'a str,
+    /// The glossary term that the query names, if any.
+    exact_term: Option<&'static Term>,
+}
+
+impl Search<'_> {
+    /// Returns whether the query matches an item's alias, title or former name.
+    fn matches_other_name(&self, item: &Item) -> bool {
+        let has_words = |text: &str| contains_words(text, self.query);
+        item.term().is_some_and(|term| self.is_exact(term) || term.matches(self.query))
+            || item.scenario(self.context).is_some_and(|scenario| has_words(&scenario.line))
+            || item.lesson_title(self.context).is_some_and(has_words)
+            || item.former_names().any(has_words)
     }
-    let summary = match item.action {
-        _ if item.is_setting() => {
-            "Asks for a new value, and compares this run with the changed one."
+
+    fn closeness(&self, item: &Item) -> Closeness {
+        let is_query = |name: &str| same_name(name, self.query);
+        let has_words = |name: &str| contains_words(name, self.query);
+
+        if let Some(term) = item.term() {
+            return if self.is_exact(term) {
+                Closeness::ExactTerm
+            } else if has_words(&item.name) {
+                Closeness::AllWords
+            } else if term.matches(self.query) {
+                Closeness::Alias
+            } else {
+                Closeness::Fuzzy
+            };
         }
-        Action::Term(_) => item.term().map_or("", |term| &term.definition),
-        Action::Listed(place) => {
-            let listed = context.home_entries.get(place);
-            listed.map_or("", |listed| &listed.line)
+
+        let is_available_action =
+            item.action.entry().is_some() && item.reason.is_none() && !item.is_setting();
+        let title = item.lesson_title(self.context);
+        if is_available_action && (is_query(&item.name) || item.former_names().any(is_query)) {
+            Closeness::ExactAction
+        } else if title.is_some_and(is_query) || is_query(&item.name) {
+            Closeness::ExactName
+        } else if title.is_some_and(has_words) || has_words(&item.name) {
+            Closeness::AllWords
+        } else {
+            Closeness::Fuzzy
         }
-        Action::Inject(digit, letter) => {
-            let scenario = context.lab.map(|lab| lab.session().scenario());
-            action::offered_variant(digit, letter, scenario).map_or("", |variant| variant.summary)
-        }
-        Action::Themed(_) => "Switches to this colour theme.",
-        _ => {
-            let command = item.command();
-            let offers = context.offers();
-            let own =
-                offers.iter().find(|it| it.commands.contains(&command) && !command.is_global());
-            own.map_or(command.definition().says, |offer| offer.says)
-        }
-    };
-    summary.to_owned()
+    }
+
+    fn is_exact(&self, term: &Term) -> bool {
+        self.exact_term.is_some_and(|exact| exact.name == term.name)
+    }
 }
 
 #[cfg(test)]

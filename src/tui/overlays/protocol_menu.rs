@@ -1,4 +1,10 @@
-//! The menu that starts a run of another protocol, with or without the current run's faults.
+//! The menu that starts a run of another protocol.
+//!
+//! It first asks for the protocol. If the current run has faults, it then asks whether to inject
+//! the same kinds of fault into the new run.
+//!
+//! A `Lab` is an open run. Its *script* is the lines that dictate what happens to individual
+//! messages. Those name the messages of one protocol, so they cannot carry over.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -7,7 +13,7 @@ use crate::english;
 use crate::faults::{self, Variant};
 use crate::lab::scenario::builtin;
 use crate::lab::{FaultStatus, Session, read_scenario};
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::sim::Instant;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::lab::Lab;
@@ -18,6 +24,8 @@ use crate::tui::widgets::menu;
 
 /// When the faults are injected into the new run. By then, every protocol serves requests.
 const INJECT_AT: Instant = Instant(2_000_000);
+/// The index of the answer that keeps the faults.
+const KEEP_FAULTS: usize = 0;
 
 #[derive(Debug)]
 pub(crate) struct ProtocolMenu {
@@ -31,65 +39,92 @@ impl ProtocolMenu {
     pub fn new(lab: Option<&Lab>) -> ProtocolMenu {
         let current = lab.map(|lab| lab.session().scenario().protocol.entry().name);
         let selected = builtin::clusters().position(|entry| Some(entry.name) == current);
-        let items = builtin::clusters().map(|entry| {
-            let tour = Tour::find(entry.name);
-            let [within, beyond] =
-                tour.map_or(["", ""], |it| [&*it.within.summary, &*it.beyond.summary]);
-            format!("{:<30}{within:<26}{beyond}", english::capitalised(entry.display_name()))
-        });
+        let items = builtin::clusters().map(|entry| protocol_row(entry.name, entry.display_name()));
         ProtocolMenu { protocol: None, items: items.collect(), selected: selected.unwrap_or(0) }
     }
 
+    /// Starts the new run, or goes on to the question about the faults.
     fn choose(&mut self, item: usize, lab: Option<&Lab>) -> Vec<Request> {
-        let active = lab.iter().flat_map(|lab| &lab.faults);
-        let active = active.filter(|(_, stage)| *stage != FaultStatus::Healed);
-        // Another protocol has other messages.
-        let active = active.filter(|(fault, _)| fault.spec.sentence().is_none());
-        let faults: Vec<&Variant> = active.map(|(fault, _)| faults::variant(&fault.spec)).collect();
+        let faults = lab.map(transferable_faults).unwrap_or_default();
+        if self.protocol.is_none() && !faults.is_empty() {
+            self.ask_about_faults(item, &faults);
+            return Vec::new();
+        }
+
         let seed = lab.map_or(1, |lab| lab.session().seed());
         let has_script = lab.is_some_and(|lab| lab.session().has_sentences());
+        // `item` is the protocol in the first question, and the answer about faults in the second.
         let mut requests = match self.protocol {
+            None => start(item, seed, &[], Request::Run),
             Some(protocol) => {
-                // The question about the faults does not cover a script.
+                // `Run` asks before it discards an unsaved run, and `RunAsAgreed` does not. By
+                // answering the question about the faults, the user has agreed to replace the run,
+                // but not to lose a script.
                 let open = if has_script { Request::Run } else { Request::RunAsAgreed };
-                start(protocol, seed, if item == 0 { &faults } else { &[] }, open)
-            }
-            None if faults.is_empty() => start(item, seed, &[], Request::Run),
-            None => {
-                let names: Vec<&str> = faults.iter().map(|variant| variant.title()).collect();
-                let keep = format!("Inject the same kinds of fault: {}", names.join(", "));
-                let items = vec![keep, "Start without faults".to_owned()];
-                *self = ProtocolMenu { protocol: Some(item), items, selected: 0 };
-                Vec::new()
+                start(protocol, seed, if item == KEEP_FAULTS { &faults } else { &[] }, open)
             }
         };
-        if !requests.is_empty() && has_script {
-            requests.push(Request::Say(
+        if has_script && !requests.is_empty() {
+            requests.push(Request::Notify(
                 "The script stays behind: it names the old protocol's messages.".to_owned(),
             ));
         }
         requests
     }
+
+    fn ask_about_faults(&mut self, protocol: usize, faults: &[&Variant]) {
+        let names: Vec<&str> = faults.iter().map(|variant| variant.title()).collect();
+        let keep = format!("Inject the same kinds of fault: {}", names.join(", "));
+        let items = vec![keep, "Start without faults".to_owned()];
+        *self = ProtocolMenu { protocol: Some(protocol), items, selected: KEEP_FAULTS };
+    }
 }
 
+/// Formats a protocol's row: its title, a fault that it survives, and one that defeats it.
+fn protocol_row(name: &str, title: &str) -> String {
+    // The experiments have one fault within the protocol's failure model, and one beyond it.
+    let experiments = ProtocolExperiments::find(name);
+    let survives = experiments.map_or("", |experiments| &experiments.within.summary);
+    let defeated_by = experiments.map_or("", |experiments| &experiments.beyond.summary);
+    format!("{:<30}{survives:<26}{defeated_by}", english::capitalised(title))
+}
+
+/// Lists the variants of the run's unhealed faults. Scripted faults are left out, because they name
+/// messages that another protocol does not have.
+fn transferable_faults(lab: &Lab) -> Vec<&'static Variant> {
+    lab.faults
+        .iter()
+        .filter(|(fault, status)| {
+            *status != FaultStatus::Healed && fault.spec.script_step().is_none()
+        })
+        .map(|(fault, _)| faults::variant(&fault.spec))
+        .collect()
+}
+
+/// Starts a run of the protocol with this index, and injects `faults`. Returns the request that
+/// `open` makes of it, followed by any messages about the faults.
 fn start(
     protocol: usize,
     seed: u64,
     faults: &[&'static Variant],
     open: fn(Box<Lab>) -> Request,
 ) -> Vec<Request> {
+    // `steady` names the protocol's fault-free scenario.
     let Some(name) = builtin::clusters().nth(protocol).map(builtin::steady) else {
         return Vec::new();
     };
     let Some(Ok(scenario)) = builtin::find(&name).map(|text| read_scenario(&name, text)) else {
         return Vec::new();
     };
+
     let mut session = Session::new(scenario, seed);
     session.advance_to(INJECT_AT, u64::MAX);
     let mut lab = Box::new(Lab::new(session, name));
     let mut requests = Vec::new();
     for variant in faults {
-        requests.extend(lab.inject(variant).map(Request::Say));
+        if let Some(message) = lab.inject(variant) {
+            requests.push(Request::Notify(message));
+        }
         lab.refresh();
     }
     requests.insert(0, open(lab));
@@ -131,7 +166,10 @@ impl Screen for ProtocolMenu {
     }
 
     fn click(&mut self, row: Option<usize>, context: &Context<'_>) -> Vec<Request> {
-        row.map_or_else(|| vec![Request::Close], |row| self.choose(row, context.lab))
+        match row {
+            Some(row) => self.choose(row, context.lab),
+            None => vec![Request::Close],
+        }
     }
 
     fn scroll_by(&mut self, rows: isize, _: &Context<'_>) {
@@ -149,14 +187,16 @@ impl Screen for ProtocolMenu {
         let title = if self.protocol.is_some() {
             " Keep the faults? "
         } else {
+            // The title doubles as the column headings for `protocol_row`.
             " Replace this run with … ──── it survives ───────────── it is defeated by "
         };
-        let rows = menu::draw(context.theme, (title, &self.items, self.selected), "", area, buf);
+        let rows = menu::draw(context.theme, title, &self.items, self.selected, "", area, buf);
         *drawn = Drawn { rows, ..Drawn::default() };
+        // No rows are left over to scroll to.
         0
     }
 
-    fn aloud(&self) -> String {
+    fn screen_reader_text(&self) -> String {
         self.items[self.selected].clone()
     }
 }

@@ -1,17 +1,31 @@
 //! Lists the keys of the screen in front, for the help.
+//!
+//! Each screen states its commands as *offers*: a few related commands, such as "up" and "down",
+//! with one label and one description. This module looks up their keys.
+//!
+//! `Front` says which screen that is. The *lab* is an ordinary run, a *slide* is a step of a talk,
+//! and a *board* is a reference screen, such as the list of failure classes.
+
+use itertools::Itertools;
 
 use crate::english;
 use crate::tui::input::action::{Action, TALK_ACTIONS, TalkAction};
 use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
+use crate::tui::lab::Lab;
+use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::{exercise, home};
 
+const SCREEN_TITLE: &str = "Keys on this screen";
+
 pub(super) struct HelpItem {
     pub keys: String,
+    /// A word or two, for the grid of keys.
     pub label: String,
-    pub says: String,
+    pub description: String,
+    /// Whether the keys have nothing to act on now.
     pub is_idle: bool,
 }
 
@@ -20,68 +34,96 @@ pub(super) struct HelpSection {
     pub items: Vec<HelpItem>,
 }
 
-const OWN: &str = "Keys on this screen";
-
-fn item(context: &Context<'_>, offer: &Offer) -> HelpItem {
-    let (hints, first) = (context.hints(), offer.commands[0]);
-    let keys = match &offer.commands[..] {
-        all if all == ARROWS && context.keymap.spells_arrows => "arrows".to_owned(),
-        // Remotes differ in what they send.
-        _ if first.applies_in(Scope::Talk) => hints.names(first).collect::<Vec<_>>().join(" "),
-        commands => hints.hint(commands),
-    };
-    let (is_idle, says) = (!context.works(offer), offer.says.to_owned());
-    let (keys, says) = match keys.as_str() {
-        "" if first.applies_in(Scope::Talk) => ("(no key)".to_owned(), says),
-        "" => ("(search)".to_owned(), format!("{}: {says}", first.definition().name)),
-        _ if is_idle => (format!("({keys})"), says),
-        _ => (keys, says),
-    };
-    HelpItem { keys, label: offer.label.to_owned(), says, is_idle }
-}
-
 /// Lists the screen's own keys, and last those that every screen has.
 pub(super) fn of(context: &Context<'_>) -> Vec<HelpSection> {
-    let section = |title, offers: &[Offer]| HelpSection {
-        title,
-        items: offers.iter().map(|it| item(context, it)).collect(),
-    };
     let mut sections = match context.front {
-        Front::Home => vec![section(OWN, &home::help_offers())],
+        Front::Home => vec![section(context, SCREEN_TITLE, &home::help_offers())],
         Front::Board(_)
         | Front::Screen(_)
         | Front::Manual(_)
         | Front::Explanation(_)
-        | Front::Incident(_) => vec![section(OWN, &context.own_offers())],
-        Front::Slide(..) => {
-            let all =
-                TALK_ACTIONS.iter().filter(|it| it.action != Action::Talk(TalkAction::Experiment));
-            let mut offers: Vec<Offer> = all.map(|key| Offer::of(key.action, key.name)).collect();
-            offers.push(Offer::of(Action::Compare, "what if"));
-            vec![section(OWN, &offers)]
+        | Front::Incident(_) => vec![section(context, SCREEN_TITLE, &context.screen_offers())],
+        Front::Slide(..) => vec![section(context, SCREEN_TITLE, &slide_offers())],
+        Front::Lab(_) => {
+            let groups = context.lab_offers();
+            groups.iter().map(|(title, offers)| section(context, title, offers)).collect()
         }
-        Front::Lab(_) => context.lab_offers().iter().map(|it| section(it.0, &it.1)).collect(),
-        Front::Exercise(lab, lesson) => {
-            let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
-            let mut own = section(OWN, lesson.locked().is_none().then_some(inject).as_slice());
-            let (needed, optional) = exercise::screen::step_key_hints(context, lab, lesson);
-            let item = |(keys, label): (String, String)| HelpItem {
-                says: english::sentence(&label),
-                keys,
-                label,
-                is_idle: false,
-            };
-            own.items.extend(needed.into_iter().chain(optional).map(item));
-            vec![own]
-        }
+        Front::Exercise(lab, lesson) => vec![exercise_section(context, lab, lesson)],
     };
-    let mut common = context.common_offers();
-    common.retain(|it| it.commands != [Command::QUIT]);
-    // On these pages, the key only closes the page, as it always has.
-    if !matches!(context.front, Front::Board(_)) {
-        common.push(Offer::of(Command::QUIT, "quit"));
-    }
-    sections.push(section("On every screen", &common));
-    sections.retain(|it| !it.items.is_empty());
+    sections.push(section(context, "On every screen", &common_offers(context)));
+    sections.retain(|section| !section.items.is_empty());
     sections
+}
+
+fn slide_offers() -> Vec<Offer> {
+    let mut offers: Vec<Offer> = TALK_ACTIONS
+        .iter()
+        .filter(|entry| entry.action != Action::Talk(TalkAction::Experiment))
+        .map(|entry| Offer::of(entry.action, entry.name))
+        .collect();
+    offers.push(Offer::of(Action::Compare, "what if"));
+    offers
+}
+
+fn exercise_section(context: &Context<'_>, lab: &Lab, lesson: &LessonController) -> HelpSection {
+    let mut items = Vec::new();
+    // Offer fault injection unless the lesson blocks the user's commands.
+    if lesson.locked().is_none() {
+        let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
+        items.push(item(context, &inject));
+    }
+
+    let hints = exercise::screen::step_key_hints(context, lab, lesson);
+    for (keys, label) in hints.needed.into_iter().chain(hints.optional) {
+        let description = english::sentence(&label);
+        items.push(HelpItem { keys, label, description, is_idle: false });
+    }
+    HelpSection { title: SCREEN_TITLE, items }
+}
+
+/// Lists the commands that every screen has, with "quit" last.
+fn common_offers(context: &Context<'_>) -> Vec<Offer> {
+    let mut offers = context.common_offers();
+    offers.retain(|offer| offer.commands != [Command::QUIT]);
+    // Leave "quit" out on a reference screen, where its key only closes that screen.
+    if !matches!(context.front, Front::Board(_)) {
+        offers.push(Offer::of(Command::QUIT, "quit"));
+    }
+    offers
+}
+
+fn section(context: &Context<'_>, title: &'static str, offers: &[Offer]) -> HelpSection {
+    HelpSection { title, items: offers.iter().map(|offer| item(context, offer)).collect() }
+}
+
+fn item(context: &Context<'_>, offer: &Offer) -> HelpItem {
+    let command = offer.commands[0];
+    let is_idle = !context.works(offer);
+    let bound_keys = key_names(context, offer);
+    let mut description = offer.description.to_owned();
+
+    let keys = match bound_keys.as_str() {
+        "" if command.applies_in(Scope::Talk) => "(no key)".to_owned(),
+        "" => {
+            // The command has no key, so give the name by which the search palette finds it.
+            description = format!("{}: {description}", command.definition().name);
+            "(search)".to_owned()
+        }
+        _ if is_idle => format!("({bound_keys})"),
+        _ => bound_keys,
+    };
+    HelpItem { keys, label: offer.label.to_owned(), description, is_idle }
+}
+
+/// Names the keys of an offer. Returns an empty string if it has none.
+fn key_names(context: &Context<'_>, offer: &Offer) -> String {
+    let first = offer.commands[0];
+    if offer.commands[..] == ARROWS && context.keymap.spells_arrows {
+        "arrows".to_owned()
+    } else if first.applies_in(Scope::Talk) {
+        // Presentation remotes differ in the keys that they send, so list them all.
+        context.hints().names(first).join(" ")
+    } else {
+        context.hints().hint(&offer.commands)
+    }
 }

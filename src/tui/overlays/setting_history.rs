@@ -7,8 +7,15 @@ const ENTRIES_MAX: usize = 50;
 pub(crate) struct SettingHistory {
     /// Oldest first.
     entries: Vec<String>,
-    /// The entry that has been recalled, and the text that it has replaced.
-    recalled: Option<(usize, String)>,
+    recalled: Option<Recalled>,
+}
+
+/// The entry that the text field is showing.
+#[derive(Debug)]
+struct Recalled {
+    index: usize,
+    /// The text that the user had typed before recalling any entry.
+    typed: String,
 }
 
 impl SettingHistory {
@@ -18,6 +25,7 @@ impl SettingHistory {
         self.entries.is_empty()
     }
 
+    /// Adds an entry as the newest. Removes an earlier copy of it, or the oldest entry if full.
     pub fn add(&mut self, text: &str) {
         let text = text.trim();
         self.entries.retain(|entry| entry != text);
@@ -27,31 +35,36 @@ impl SettingHistory {
         self.entries.push(text.to_owned());
     }
 
-    /// Ends a walk through the entries, because the user has typed something.
+    /// Stops recalling, so that `earlier` starts again from the newest entry. Call this when the
+    /// user types something.
     pub fn leave(&mut self) {
         self.recalled = None;
     }
 
     /// Goes to the previous entry that begins with the typed text, and returns it.
     pub fn earlier(&mut self, text: &str) -> Option<String> {
-        let (end, typed) = self.recalled.clone().unwrap_or((self.entries.len(), text.to_owned()));
+        let (end, typed) = match &self.recalled {
+            Some(recalled) => (recalled.index, recalled.typed.clone()),
+            None => (self.entries.len(), text.to_owned()),
+        };
         let index = self.entries[..end].iter().rposition(|entry| begins_with(entry, &typed))?;
-        self.recalled = Some((index, typed));
+        self.recalled = Some(Recalled { index, typed });
         Some(self.entries[index].clone())
     }
 
     /// Goes to the next such entry, or back to the typed text, and returns it.
     pub fn later(&mut self) -> Option<String> {
-        let (here, typed) = self.recalled.take()?;
-        let mut rest = self.entries.iter().enumerate().skip(here + 1);
-        let Some((index, entry)) = rest.find(|(_, entry)| begins_with(entry, &typed)) else {
+        let Recalled { index: current, typed } = self.recalled.take()?;
+        let mut newer = self.entries.iter().enumerate().skip(current + 1);
+        let Some((index, entry)) = newer.find(|(_, entry)| begins_with(entry, &typed)) else {
             return Some(typed);
         };
-        self.recalled = Some((index, typed));
+        self.recalled = Some(Recalled { index, typed });
         Some(entry.clone())
     }
 }
 
+/// Returns whether `entry` begins with `typed`, ignoring spaces.
 fn begins_with(entry: &str, typed: &str) -> bool {
     entry.replace(' ', "").starts_with(&typed.replace(' ', ""))
 }

@@ -18,39 +18,51 @@ const INSTRUCTIONS: &str = "This replay token encodes the whole run. Open it wit
 /// else.
 pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut Buffer) {
     let width = usize::from(area.width);
-    let mut notes = wrapped(INSTRUCTIONS, width);
-    let file = match (&shared.file, context.toast) {
-        (Some(file), _) => Some(format!("Saved as {file}")),
-        (None, Some(toast)) => Some(format!("Not saved to a file: {toast}")),
-        (None, None) => None,
-    };
-    notes.extend(file.iter().flat_map(|file| wrapped(file, width)));
-    if context.can_present_run() {
-        let key = context.keymap.in_lab().name(Command::PAGE_DOWN);
-        notes.extend(wrapped(
-            &format!("{key} presents it as slides now, and `faultlab present FILE` does so later."),
-            width,
-        ));
-    }
-    let letters: Vec<char> = shared.token.chars().collect();
-    let mut rows: Vec<String> = letters.chunks(width).map(|row| row.iter().collect()).collect();
-    let room = usize::from(area.height).saturating_sub(notes.len() + 1);
-    if rows.len() > room {
-        // A truncated token cannot be replayed, so show a notice instead of part of it.
-        rows = wrapped(
-            "The token does not fit on the screen. Enlarge the terminal, or share the file.",
-            width,
-        );
-    }
+    let notes = notes(context, shared, width);
+    // One row is for the rule above the notes.
+    let max_rows = usize::from(area.height).saturating_sub(notes.len() + 1);
+    let rows = split_token(&shared.token, width, max_rows);
+
     let height = (notes.len() + rows.len() + 1).min(usize::from(area.height)) as u16;
     let area = Rect { y: area.bottom() - height, height, ..area };
     clear_area(context.theme, area, buf);
     put(buf, area, 0, &"─".repeat(width), context.theme.ink(StyleRole::Border));
+
     let note_rows = notes.iter().map(|line| (line, StyleRole::Text));
     let token_rows = rows.iter().map(|line| (line, StyleRole::Accent));
     for (row, (line, style)) in (1..).zip(note_rows.chain(token_rows)) {
         put(buf, area, row, line, context.theme.ink(style));
     }
+}
+
+/// Returns the rows above the token: how to use it, and where the run was saved.
+fn notes(context: &Context<'_>, shared: &Shared, width: usize) -> Vec<String> {
+    let mut notes = wrapped(INSTRUCTIONS, width);
+    if let Some(file) = &shared.file {
+        notes.extend(wrapped(&format!("Saved as {file}"), width));
+    } else if let Some(toast) = context.toast {
+        notes.extend(wrapped(&format!("Not saved to a file: {toast}"), width));
+    }
+    if context.can_present_run() {
+        let key = context.keymap.in_lab().name(Command::PAGE_DOWN);
+        let text =
+            format!("{key} presents it as slides now, and `faultlab present FILE` does so later.");
+        notes.extend(wrapped(&text, width));
+    }
+    notes
+}
+
+/// Splits the token into rows. A truncated token cannot be replayed, so if it needs more than
+/// `max_rows`, returns a notice instead.
+fn split_token(token: &str, width: usize, max_rows: usize) -> Vec<String> {
+    let letters: Vec<char> = token.chars().collect();
+    let rows: Vec<String> = letters.chunks(width).map(|row| row.iter().collect()).collect();
+    if rows.len() > max_rows {
+        let notice =
+            "The token does not fit on the screen. Enlarge the terminal, or share the file.";
+        return wrapped(notice, width);
+    }
+    rows
 }
 
 #[cfg(test)]

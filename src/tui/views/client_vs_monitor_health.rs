@@ -1,30 +1,45 @@
 //! The health of each node as clients experience it and as each monitor reports it.
 //!
-//! The two views are drawn as a circle. Its left half is filled if clients see failures, its right
-//! half if the monitor reports the node unhealthy.
+//! A *monitor* probes the nodes periodically. The clients and a monitor each see a node as healthy
+//! or not, which gives the four values of `Cell`. Each is drawn as a circle:
+//!
+//! ```text
+//!                      monitor: healthy   monitor: unhealthy
+//! clients are served   ○ Well             ◑ Alarm
+//! clients see failures ◐ Gray             ● Detected
+//! ```
+//!
+//! `Status` refines a `Cell` with the node's actual state, which only the simulator knows. The
+//! inspector shows `node_rows` or `monitor_rows`, and the clients pane shows `monitor_summary`.
 
 use std::cmp::Reverse;
 
 use ratatui::layout::Size;
 
+use super::name_value_row;
 use super::view_inputs::{RunView, ViewOptions};
-use crate::english;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::session::outage_or_gray_failure::Outage;
 use crate::oracles::Subject;
 use crate::oracles::errors::gray_failure;
-use crate::oracles::state::observed_health::{Cell, LATELY, NodeHealth, ObservedHealth};
-use crate::sim::collections::Sort;
+use crate::oracles::state::observed_health::{
+    Cell, LATELY, MonitorConfig, NodeHealth, ObservedHealth,
+};
 use crate::sim::{Address, Instant, Span};
 use crate::tui::widgets::event_glyphs;
-use crate::tui::widgets::event_glyphs::group;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
+use crate::{english, mechanisms};
 
 /// Minimum width at which the health table includes the columns of durations.
 const WIDE_TABLE_WIDTH: u16 = 79;
+/// The screen column at which the probe result starts in the health table.
+const PROBE_COLUMN: usize = 14;
+const DURATIONS_COLUMN: usize = PROBE_COLUMN + "probe ".len() + STATUS_WIDTH;
 /// Width of the status column in the wide form of the health table.
 const STATUS_WIDTH: usize = 24;
+/// A summary counts the nodes with one status, instead of naming them, if there are more than this.
+const NODE_NAMES_MAX: usize = 4;
 const DURATION_WIDTH: usize = 8;
 /// Headings of the health table's four duration columns, in the order of `Cell::ALL`. For example,
 /// "monitor" heads the total time during which only the monitor saw a problem with the node.
@@ -35,9 +50,15 @@ pub(super) fn observed_health<'a>(run: &'a RunView<'_>) -> &'a ObservedHealth {
     run.session.panel().truth().observed_health()
 }
 
+/// Returns a node's health as observed by clients and one monitor.
+fn node_health(observed: &ObservedHealth, node: Address, monitor: Address) -> Option<&NodeHealth> {
+    let (_, health) = observed.of(node).find(|(config, _)| config.monitor == monitor)?;
+    Some(health)
+}
+
 /// Returns the glyph and style that show who sees a problem with a node: the clients, the monitor,
 /// both or neither.
-pub(super) const fn mark(cell: Cell) -> (char, StyleRole) {
+const fn mark(cell: Cell) -> (char, StyleRole) {
     match cell {
         Cell::Well => ('○', StyleRole::Muted),
         Cell::Alarm => ('◑', StyleRole::Candidate),
@@ -48,7 +69,7 @@ pub(super) const fn mark(cell: Cell) -> (char, StyleRole) {
 
 /// Returns a sort key for a node's health. It is highest if the clients and the monitor disagree
 /// about the node, lower if both see a failure, and lowest if neither does.
-const fn rank(cell: Cell) -> u8 {
+const fn disagreement_rank(cell: Cell) -> u8 {
     match cell {
         Cell::Well => 0,
         Cell::Detected => 1,
@@ -60,7 +81,7 @@ const fn rank(cell: Cell) -> u8 {
 /// A node's health status, derived from what clients experience, what one monitor reports and the
 /// node's actual state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Status {
+enum Status {
     Healthy,
     /// The node is unavailable or fails requests, and the monitor has not noticed yet.
     Undetected,
@@ -77,25 +98,17 @@ pub(super) enum Status {
 
 impl Status {
     fn classify(run: &RunView<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
-        let is_gray = || {
-            let wanted = (gray_failure::KIND.property, Subject::Pair(node, monitor));
-            run.standing.iter().any(|found| (found.property, found.subject) == wanted)
-        };
-        let has_fault = || {
-            let truth = run.session.panel().truth();
-            truth.held_within(node, run.scene.now, LATELY)
-        };
+        // An outage means that the node is crashed, paused or partitioned, or just recovering.
         match (outage_or_gray_failure::current_outage(run.session, node), cell) {
             (None | Some(Outage::Recovering), Cell::Well) => Status::Healthy,
             (Some(Outage::Recovering), _) => Status::Recovering,
+            // An alarm about a node that is in an outage is right, even if no client has noticed.
             (Some(_), Cell::Alarm) | (_, Cell::Detected) => Status::Detected,
-            (None, Cell::Gray)
-                if is_gray() && !outage_or_gray_failure::is_bystander(run.session, node) =>
-            {
-                Status::Gray
-            }
+            (None, Cell::Gray) if is_gray_failure(run, node, monitor) => Status::Gray,
+            // The monitor reports a healthy node despite an outage, or despite failed requests that
+            // do not count as a gray failure.
             (_, Cell::Well | Cell::Gray) => Status::Undetected,
-            (None, Cell::Alarm) if has_fault() => Status::Masked,
+            (None, Cell::Alarm) if has_recent_fault(run, node) => Status::Masked,
             (None, Cell::Alarm) => Status::FalseAlarm,
         }
     }
@@ -123,6 +136,21 @@ impl Status {
     }
 }
 
+/// Returns whether the gray-failure oracle, which checks the run, currently reports that `monitor`
+/// misses a failure at `node`. A service instance that no fault has targeted does not count.
+fn is_gray_failure(run: &RunView<'_>, node: Address, monitor: Address) -> bool {
+    let is_reported = run.standing.iter().any(|finding| {
+        finding.property == gray_failure::KIND.property
+            && finding.subject == Subject::Pair(node, monitor)
+    });
+    is_reported && !outage_or_gray_failure::is_bystander(run.session, node)
+}
+
+/// Returns whether a fault affects a node or its links, or did so within the period `LATELY`.
+fn has_recent_fault(run: &RunView<'_>, node: Address) -> bool {
+    run.session.panel().truth().held_within(node, run.scene.now, LATELY)
+}
+
 /// Describes a node's health in full: the clients' view, then a table with a row per monitor.
 pub(super) fn node_rows<'a>(
     run: &RunView<'_>,
@@ -130,30 +158,30 @@ pub(super) fn node_rows<'a>(
     node: Address,
     size: Size,
 ) -> Vec<Row<'a>> {
-    let views = observed_health(run);
-    if views.monitors().is_empty() {
+    let observed = observed_health(run);
+    if observed.monitors().is_empty() {
         return Vec::new();
     }
-    let users = views.users(node);
-    let style = if users.find_ill() { StyleRole::Failure } else { StyleRole::Text };
-    let lately = event_glyphs::format_exact(LATELY);
-    let text = match users.all {
-        0 => format!("no attempts in the last {lately}"),
-        all => {
-            let failed = english::thousands(users.bad);
-            format!("{failed} of {} failed ({lately})", english::count(all, "attempt"))
-        }
+
+    let attempts = observed.users(node);
+    let clients_see_failures = attempts.find_ill();
+    let style = if clients_see_failures { StyleRole::Failure } else { StyleRole::Text };
+    let period = event_glyphs::format_exact(LATELY);
+    let text = if attempts.all == 0 {
+        format!("no attempts in the last {period}")
+    } else {
+        let failed = english::thousands(attempts.bad);
+        format!("{failed} of {} failed ({period})", english::count(attempts.all, "attempt"))
     };
-    let mut row = Row::new(options.theme).say(StyleRole::Muted, " clients");
-    row.tab(VALUE_COLUMN);
-    let mut lines = vec![row.say(style, text)];
-    lines.extend(headings(options, "monitor", size));
-    for (observer, active) in views.of(node) {
-        let name = format!("{} {}", observer.monitor, observer.probe);
-        let status = Status::classify(run, node, observer.monitor, active.cell);
-        lines.push(table_row(options, &name, (active, status), run.scene.now, size));
+    let mut rows = vec![name_value_row(options, "clients", style, text)];
+
+    rows.extend(headings(options, "monitor", size));
+    for (config, health) in observed.of(node) {
+        let name = format!("{} {}", config.monitor, config.probe);
+        let status = Status::classify(run, node, config.monitor, health.cell);
+        rows.push(table_row(options, &name, health, status, run.scene.now, size));
     }
-    lines
+    rows
 }
 
 /// Describes a monitor in full: its settings and its report on each node.
@@ -163,49 +191,58 @@ pub(super) fn monitor_rows<'a>(
     monitor: Address,
     size: Size,
 ) -> Vec<Row<'a>> {
-    let pair = |name: &'static str, value: String| {
-        let mut row = Row::new(options.theme).say(StyleRole::Muted, format!(" {name}"));
-        row.tab(VALUE_COLUMN);
-        row.say(StyleRole::Text, value)
-    };
     let Some(spec) = run.session.scenario().monitors.get(monitor.index()) else {
         return Vec::new();
     };
-    let (every, timeout) = (event_glyphs::span(spec.every), event_glyphs::span(spec.timeout));
-    let mut lines = vec![pair("probe", format!("{}: {}", spec.probe.word(), spec.probe.says()))];
-    let is_off = |(switch, on): &&(&str, bool)| spec.probe.switch() == Some(*switch) && !on;
-    if let Some((switch, _)) = run.scene.switches.iter().find(is_off) {
-        lines.push(pair(
-            "disabled",
-            format!("{}: pings only", crate::mechanisms::setting_title(switch)),
-        ));
+
+    let probe = format!("{}: {}", spec.probe.word(), spec.probe.says());
+    let mut rows = vec![name_value_row(options, "probe", StyleRole::Text, probe)];
+    // Some probes depend on a mechanism that the user can switch off. Say so if it is off.
+    if let Some(switch) = spec.probe.switch()
+        && run.scene.switches.iter().any(|(name, is_on)| *name == switch && !is_on)
+    {
+        let text = format!("{}: pings only", mechanisms::setting_title(switch));
+        rows.push(name_value_row(options, "disabled", StyleRole::Text, text));
     }
-    lines.extend(headings(options, "failed/all", size));
-    let views = observed_health(run);
-    let nodes = run.scene.nodes.iter().map(|node| node.address);
-    let of_mine = |node| views.of(node).find(|(observer, _)| observer.monitor == monitor);
-    let mut found: Vec<_> = nodes.filter_map(|node| Some((node, of_mine(node)?.1))).collect();
-    found.order_by_key(|(_, active)| Reverse(rank(active.cell)));
-    for (node, active) in found {
-        let users = views.users(node);
-        let name = format!("{:<4} {}/{}", node.to_string(), users.bad, users.all);
-        let status = Status::classify(run, node, monitor, active.cell);
-        lines.push(table_row(options, &name, (active, status), run.scene.now, size));
-    }
-    lines.push(pair("interval", format!("{every}, timeout {timeout}")));
-    let (misses, within) = (spec.misses, event_glyphs::span(spec.within()));
-    lines.push(pair(
-        "unhealthy",
-        format!("after {} in a row ({within})", english::count(misses, "failed probe")),
-    ));
-    lines
+
+    rows.extend(monitor_table(run, options, monitor, size));
+
+    let interval =
+        format!("{}, timeout {}", event_glyphs::span(spec.every), event_glyphs::span(spec.timeout));
+    rows.push(name_value_row(options, "interval", StyleRole::Text, interval));
+    let failed_probes = english::count(spec.misses, "failed probe");
+    let threshold =
+        format!("after {failed_probes} in a row ({})", event_glyphs::span(spec.within()));
+    rows.push(name_value_row(options, "unhealthy", StyleRole::Text, threshold));
+    rows
 }
 
-/// The screen column at which the value starts in a "name value" row.
-const VALUE_COLUMN: usize = 15;
-/// The screen column at which the probe result starts in the health table.
-const PROBE_COLUMN: usize = 14;
-const DURATIONS_COLUMN: usize = PROBE_COLUMN + "probe ".len() + STATUS_WIDTH;
+/// Builds a health table with a row per node. Nodes on which the monitor and the clients disagree
+/// come first.
+fn monitor_table<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+    monitor: Address,
+    size: Size,
+) -> Vec<Row<'a>> {
+    let observed = observed_health(run);
+    let mut nodes = Vec::new();
+    for node in &run.scene.nodes {
+        if let Some(health) = node_health(observed, node.address, monitor) {
+            nodes.push((node.address, health));
+        }
+    }
+    nodes.sort_by_key(|(_, health)| Reverse(disagreement_rank(health.cell)));
+
+    let mut rows = headings(options, "failed/all", size);
+    for (node, health) in nodes {
+        let attempts = observed.users(node);
+        let name = format!("{:<4} {}/{}", node.to_string(), attempts.bad, attempts.all);
+        let status = Status::classify(run, node, monitor, health.cell);
+        rows.push(table_row(options, &name, health, status, run.scene.now, size));
+    }
+    rows
+}
 
 /// Builds the table's header. A wide table has one more row, which spans the durations.
 fn headings<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Vec<Row<'a>> {
@@ -215,14 +252,16 @@ fn headings<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Vec<Row<'a
     if size.width < WIDE_TABLE_WIDTH {
         return vec![row];
     }
-    let mut span = Row::new(options.theme);
-    span.tab(DURATIONS_COLUMN + 1);
-    span.add(StyleRole::Title, "who saw a problem, in seconds");
+
+    let mut caption = Row::new(options.theme);
+    caption.tab(DURATIONS_COLUMN + 1);
+    caption.add(StyleRole::Title, "who saw a problem, in seconds");
     row.tab(DURATIONS_COLUMN);
-    for (cell, head) in Cell::ALL.into_iter().zip(DURATION_HEADINGS) {
-        row.add(mark(cell).1, format!("{head:>DURATION_WIDTH$}"));
+    for (cell, heading) in Cell::ALL.into_iter().zip(DURATION_HEADINGS) {
+        let (_, style) = mark(cell);
+        row.add(style, format!("{heading:>DURATION_WIDTH$}"));
     }
-    vec![span, row]
+    vec![caption, row]
 }
 
 /// Builds a row of the health table: a monitor's probe result and the node's status. A wide table
@@ -231,30 +270,38 @@ fn headings<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Vec<Row<'a
 fn table_row<'a>(
     options: &ViewOptions<'a>,
     name: &str,
-    (active, status): (&NodeHealth, Status),
+    health: &NodeHealth,
+    status: Status,
     now: Instant,
     size: Size,
 ) -> Row<'a> {
-    let (glyph, style) = status.mark();
-    let (text, judged) =
-        if active.ill { (StyleRole::Candidate, "fail") } else { (StyleRole::Text, "pass") };
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(PROBE_COLUMN);
-    row.add(text, format!("{judged:<6}"));
-    row.add(style, format!("{:<STATUS_WIDTH$}", format!("{glyph} {}", status.label())));
-    for cell in Cell::ALL.into_iter().filter(|_| size.width >= WIDE_TABLE_WIDTH) {
-        let style = if cell == active.cell { StyleRole::Text } else { StyleRole::Muted };
-        row.add(style, format!("{:>DURATION_WIDTH$}", seconds(active.time_in(cell, now))));
+
+    let (probe_style, probe_result) =
+        if health.ill { (StyleRole::Candidate, "fail") } else { (StyleRole::Text, "pass") };
+    row.add(probe_style, format!("{probe_result:<6}"));
+
+    let (glyph, status_style) = status.mark();
+    let status_text = format!("{glyph} {}", status.label());
+    row.add(status_style, format!("{status_text:<STATUS_WIDTH$}"));
+
+    if size.width >= WIDE_TABLE_WIDTH {
+        for cell in Cell::ALL {
+            let style = if cell == health.cell { StyleRole::Text } else { StyleRole::Muted };
+            row.add(style, format!("{:>DURATION_WIDTH$}", seconds(health.time_in(cell, now))));
+        }
     }
     row
 }
 
-/// Formats seconds in at most four columns, for any duration up to the longest run.
+/// Formats a duration in seconds, with one decimal below 10 s: `2.1`, `61`. The result takes at
+/// most four columns, even for the longest run.
 fn seconds(span: Span) -> String {
     match span.0 {
         0 => "–".to_owned(),
-        us @ ..10_000_000 => format!("{}.{}", us / 1_000_000, us / 100_000 % 10),
-        us => (us / 1_000_000).to_string(),
+        micros @ ..10_000_000 => format!("{}.{}", micros / 1_000_000, micros / 100_000 % 10),
+        micros => (micros / 1_000_000).to_string(),
     }
 }
 
@@ -270,42 +317,44 @@ const SUMMARY_STATUSES: [(Status, &str); 6] = [
     (Status::Recovering, "or clients saw recent failures"),
 ];
 
-/// Builds one row per monitor that compares its reports with what clients experience.
-pub(super) fn monitor_summaries<'a>(
+/// Builds a row that compares a monitor's reports with what clients experience.
+pub(super) fn monitor_summary<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
-) -> Vec<(Address, Row<'a>)> {
-    let views = observed_health(run);
-    let nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
-    let mut rows = Vec::new();
-    for observer in views.monitors() {
-        let (monitor, probe) = (observer.monitor, observer.probe);
-        let status = |node: &Address| {
-            let (_, active) = views.of(*node).find(|(observer, _)| observer.monitor == monitor)?;
-            Some((*node, Status::classify(run, *node, monitor, active.cell)))
-        };
-        let statuses: Vec<(Address, Status)> = nodes.iter().filter_map(status).collect();
-        let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" monitor {monitor} "));
-        let begins = row.width();
-        for (status, reason) in SUMMARY_STATUSES {
-            let those = statuses.iter().filter(|(_, other)| *other == status);
-            let those: Vec<Address> = those.map(|(node, _)| *node).collect();
-            if those.is_empty() {
-                continue;
-            }
-            if row.width() > begins {
-                row.add(StyleRole::Muted, " · ");
-            }
-            let (names, (glyph, style)) = (group(those.into_iter(), 4), status.mark());
-            row.add(style, format!("{glyph} {names} {}: {probe} {reason}", status.label()));
+    config: &MonitorConfig,
+) -> Row<'a> {
+    let MonitorConfig { monitor, probe, .. } = *config;
+    let observed = observed_health(run);
+    let mut statuses = Vec::new();
+    for node in &run.scene.nodes {
+        if let Some(health) = node_health(observed, node.address, monitor) {
+            statuses
+                .push((node.address, Status::classify(run, node.address, monitor, health.cell)));
         }
-        if row.width() == begins {
-            let (glyph, style) = Status::Healthy.mark();
-            row.add(style, format!("{glyph} {probe} passes on all nodes"));
-        }
-        rows.push((monitor, row));
     }
-    rows
+
+    let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" monitor {monitor} "));
+    let mut has_problem = false;
+    for (status, description) in SUMMARY_STATUSES {
+        let nodes: Vec<Address> =
+            statuses.iter().filter(|(_, other)| *other == status).map(|(node, _)| *node).collect();
+        if nodes.is_empty() {
+            continue;
+        }
+        if has_problem {
+            row.add(StyleRole::Muted, " · ");
+        }
+        let names = event_glyphs::group(nodes.into_iter(), NODE_NAMES_MAX);
+        let (glyph, style) = status.mark();
+        row.add(style, format!("{glyph} {names} {}: {probe} {description}", status.label()));
+        has_problem = true;
+    }
+
+    if !has_problem {
+        let (glyph, style) = Status::Healthy.mark();
+        row.add(style, format!("{glyph} {probe} passes on all nodes"));
+    }
+    row
 }
 
 #[cfg(test)]

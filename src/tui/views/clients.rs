@@ -1,4 +1,8 @@
 //! The clients pane: one row per client, with its latest request and its recent success rate.
+//!
+//! A client's row has its last finished request and its oldest pending one on the left, and a strip
+//! such as `✓✓✗✓ 3 of 4` on the right. If the scenario has health monitors, a summary of each comes
+//! above the clients.
 
 use std::cmp::Reverse;
 
@@ -6,14 +10,15 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{client_vs_monitor_health, draw_pane_border, is_selected};
+use super::{client_vs_monitor_health, draw_pane_border, is_selected, scroll_of};
 use crate::oracles::Operation;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant, Outcome, Span};
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
+/// The column at which the requests start, after the client's name.
+const REQUEST_COLUMN: usize = 5;
 /// Number of recent requests that count towards a client's success rate.
 const RECENT_REQUESTS: usize = 8;
 
@@ -27,10 +32,6 @@ const LONG_PENDING: Span = Span::millis(250);
 /// The pane that lists the clients.
 #[derive(Debug)]
 pub struct Clients;
-
-fn has_failed(call: &Operation, run: &RunView<'_>) -> bool {
-    run.session.requests().contract.status_of(call, call.called_at).is_failed()
-}
 
 impl View for Clients {
     fn pane(&self) -> Pane {
@@ -54,29 +55,30 @@ impl View for Clients {
         if inner.is_empty() {
             return;
         }
-        let number = usize::from(run.scene.clients);
+
         let inner = draw_monitors(run, options, inner, buf, hits);
-        if number == 0 {
+        let client_count = run.scene.clients;
+        if client_count == 0 {
             Row::new(options.theme)
                 .say(StyleRole::Muted, " this scenario has no clients")
                 .draw(inner, buf);
             return;
         }
 
-        let height = usize::from(inner.height);
-        let skipped = if options.focus == Pane::Clients { options.scroll } else { 0 };
-        let skipped = skipped.min(number.saturating_sub(height));
-        for (client, place) in (1..=number as u16).skip(skipped).zip(rows(inner)) {
-            let calls = &recent_requests(run, Address::Client(client));
-            let target = Selection::Member(Address::Client(client));
-            let share = success_strip(calls, run, options, usize::from(place.width));
-            let words = row(Address::Client(client), calls, run, options, place.width.into());
-            words.draw(place, buf);
-            share.draw_right(place, words.width() + 1, buf);
-            if is_selected(options, target) {
-                styled_row::select(place, options.theme, buf);
-            }
-            hits.push(Hit { area: place, pane: Pane::Clients, target });
+        let scroll_max = usize::from(client_count.saturating_sub(inner.height));
+        let scroll = scroll_of(Pane::Clients, options).min(scroll_max);
+        let clients = (1..=client_count).skip(scroll).map(Address::Client);
+        for (client, row_area) in clients.zip(rows(inner)) {
+            let requests = recent_requests(run, client);
+            let width = usize::from(row_area.width);
+            let latest = latest_requests_row(client, &requests, run, options, width);
+            latest.draw(row_area, buf);
+            success_strip(&requests, run, options, width).draw_right(
+                row_area,
+                latest.width() + 1,
+                buf,
+            );
+            register_row(client, options, row_area, buf, hits);
         }
     }
 }
@@ -90,58 +92,79 @@ fn draw_monitors(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) -> Rect {
+    let monitors = client_vs_monitor_health::observed_health(run).monitors();
+    let upper_half = Rect { height: area.height / 2, ..area };
     let mut used = 0;
-    let room = Rect { height: area.height / 2, ..area };
-    for ((monitor, row), place) in
-        client_vs_monitor_health::monitor_summaries(run, options).iter().zip(rows(room))
-    {
-        row.draw(place, buf);
-        let target = Selection::Member(*monitor);
-        if is_selected(options, target) {
-            styled_row::select(place, options.theme, buf);
-        }
-        hits.push(Hit { area: place, pane: Pane::Clients, target });
+    for (config, row_area) in monitors.iter().zip(rows(upper_half)) {
+        client_vs_monitor_health::monitor_summary(run, options, config).draw(row_area, buf);
+        register_row(config.monitor, options, row_area, buf, hits);
         used += 1;
     }
     Rect { y: area.y + used, height: area.height - used, ..area }
 }
 
-/// Returns a client's open and latest finished requests, newest first.
-pub(super) fn recent_requests(run: &RunView<'_>, client: Address) -> Vec<Operation> {
-    let (history, own) =
-        (run.session.panel().truth().history(), |it: &&Operation| it.call.0 == client);
-    let finished = history.recent().rev().filter(own).take(RECENT_REQUESTS);
-    let mut calls: Vec<Operation> =
-        history.open().filter(own).take(RECENT_REQUESTS).chain(finished).copied().collect();
-    calls.order_by_key(|call| Reverse(call.witness()));
-    calls
+/// Highlights the row of a client or monitor if it is selected, and makes it clickable.
+fn register_row(
+    member: Address,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let target = Selection::Member(member);
+    if is_selected(options, target) {
+        styled_row::select(area, options.theme, buf);
+    }
+    hits.push(Hit { area, pane: Pane::Clients, target });
 }
 
-fn row<'a>(
+/// Returns a client's pending and latest finished requests, newest first.
+pub(super) fn recent_requests(run: &RunView<'_>, client: Address) -> Vec<Operation> {
+    let history = run.session.panel().truth().history();
+    let is_from_client = |request: &&Operation| {
+        let (sender, _serial) = request.call;
+        sender == client
+    };
+    let pending = history.open().filter(is_from_client).take(RECENT_REQUESTS);
+    let finished = history.recent().rev().filter(is_from_client).take(RECENT_REQUESTS);
+
+    let mut requests: Vec<Operation> = pending.chain(finished).copied().collect();
+    // `witness` is the id of the request's latest trace record.
+    requests.sort_by_key(|request| Reverse(request.witness()));
+    requests
+}
+
+/// Builds a row with a client's last finished request and its oldest pending one. If both do not
+/// fit in `width`, the second is left out.
+fn latest_requests_row<'a>(
     client: Address,
-    calls: &[Operation],
+    requests: &[Operation],
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
     let now = run.scene.now;
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {client} "));
-    row.tab(5);
-    let waits = calls.iter().filter(|call| call.ended.is_none());
-    let oldest = waits.min_by_key(|call| call.called_at);
-    let ended = calls.iter().find(|call| call.ended.is_some());
-    let long = |call: &&Operation| now.since(call.called_at) >= LONG_PENDING;
-    match (ended, oldest) {
+    row.tab(REQUEST_COLUMN);
+
+    let last_finished = requests.iter().find(|request| request.ended.is_some());
+    let oldest_pending = requests
+        .iter()
+        .filter(|request| request.ended.is_none())
+        .min_by_key(|request| request.called_at);
+    match (last_finished, oldest_pending) {
         (None, None) => row.add(StyleRole::Muted, "no recent requests"),
-        (Some(call), None) => append_outcome(&mut row, call, run),
-        (None, Some(call)) => append_pending(&mut row, call, now),
-        (Some(last_finished), Some(waits)) => {
-            let [mut pending, mut finished] = [(); 2].map(|()| Row::new(options.theme));
-            append_pending(&mut pending, waits, now);
-            append_outcome(&mut finished, last_finished, run);
-            let (first, second) =
-                if long(&waits) { (pending, finished) } else { (finished, pending) };
-            row.join(first);
+        (Some(finished), None) => append_outcome(&mut row, finished, run),
+        (None, Some(pending)) => append_pending(&mut row, pending, now),
+        (Some(finished), Some(pending)) => {
+            let mut second = Row::new(options.theme);
+            if now.since(pending.called_at) >= LONG_PENDING {
+                append_pending(&mut row, pending, now);
+                append_outcome(&mut second, finished, run);
+            } else {
+                append_outcome(&mut row, finished, run);
+                append_pending(&mut second, pending, now);
+            }
             if row.width() + " · ".chars().count() + second.width() <= width {
                 row.add(StyleRole::Muted, " · ");
                 row.join(second);
@@ -152,55 +175,73 @@ fn row<'a>(
 }
 
 /// Appends the outcome and latency of a finished request to `row`.
-pub(super) fn append_outcome(row: &mut Row<'_>, call: &Operation, run: &RunView<'_>) {
-    let ended = call.ended.and_then(|id| run.session.requests().newest(EventId(id.0 + 1)).next());
-    let latency = |word| {
-        ended.map(|it| format!(" {word} {}", event_glyphs::span(it.latency))).unwrap_or_default()
-    };
-    let Some((_, outcome)) = call.returned else {
+pub(super) fn append_outcome(row: &mut Row<'_>, request: &Operation, run: &RunView<'_>) {
+    let Some((_, outcome)) = request.returned else {
+        // The client gave up without a response.
         row.add(StyleRole::Failure, format!("✗ {}", event_glyphs::gave_up_label(run.words())));
-        row.add(StyleRole::Text, latency("after"));
-        return row.add(StyleRole::Muted, run.session.rename(&format!(": {}", call.op)));
+        row.add(StyleRole::Text, latency_text("after", request, run));
+        row.add(StyleRole::Muted, run.session.rename(&format!(": {}", request.op)));
+        return;
     };
-    let (style, sign) = if has_failed(call, run) {
-        (StyleRole::Failure, "✗ ")
+
+    if has_failed(request, run) {
+        row.add(StyleRole::Failure, "✗ ");
     } else {
-        (StyleRole::Healthy, "✓ ")
-    };
+        row.add(StyleRole::Healthy, "✓ ");
+    }
+    // A successful write returns no value, so the mark alone shows its result.
     let result = if outcome == Outcome::Written { String::new() } else { format!(" {outcome}") };
-    row.add(style, sign);
-    row.add(StyleRole::Text, run.session.rename(&format!("{}{result}", call.op)));
-    row.add(StyleRole::Muted, latency("in"));
+    row.add(StyleRole::Text, run.session.rename(&format!("{}{result}", request.op)));
+    row.add(StyleRole::Muted, latency_text("in", request, run));
 }
 
-/// Appends how long an open request has been pending.
-pub(super) fn append_pending(row: &mut Row<'_>, call: &Operation, now: Instant) {
-    row.add(
-        StyleRole::Candidate,
-        format!("… pending for {}", event_glyphs::span(now.since(call.called_at))),
-    );
+/// Returns a text such as ` in 12 ms`, or an empty one if the request's latency is unknown.
+fn latency_text(preposition: &str, request: &Operation, run: &RunView<'_>) -> String {
+    // `ended` is the trace record that finished the request. The request is therefore the newest of
+    // those that finished before the following record.
+    let measured =
+        request.ended.and_then(|id| run.session.requests().newest(EventId(id.0 + 1)).next());
+    match measured {
+        Some(measured) => format!(" {preposition} {}", event_glyphs::span(measured.latency)),
+        None => String::new(),
+    }
+}
+
+/// Appends how long a request has been pending.
+pub(super) fn append_pending(row: &mut Row<'_>, request: &Operation, now: Instant) {
+    let duration = event_glyphs::span(now.since(request.called_at));
+    row.add(StyleRole::Candidate, format!("… pending for {duration}"));
 }
 
 /// Builds a row with a `✓` or `✗` for each recent request, oldest first, and the number that
 /// succeeded.
 fn success_strip<'a>(
-    calls: &[Operation],
+    requests: &[Operation],
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
-    let ended = calls.iter().filter(|call| call.ended.is_some()).take(RECENT_REQUESTS);
-    let ended: Vec<bool> = ended.map(|call| !has_failed(call, run)).collect();
+    let finished: Vec<&Operation> =
+        requests.iter().filter(|request| request.ended.is_some()).take(RECENT_REQUESTS).collect();
+
     let mut row = Row::new(options.theme);
-    for answered in ended.iter().rev() {
-        let (glyph, style) =
-            if *answered { ("✓", StyleRole::Healthy) } else { ("✗", StyleRole::Failure) };
-        row.add(style, glyph);
+    let mut successes = 0;
+    for request in finished.iter().rev() {
+        if has_failed(request, run) {
+            row.add(StyleRole::Failure, "✗");
+        } else {
+            row.add(StyleRole::Healthy, "✓");
+            successes += 1;
+        }
     }
-    let answered = ended.iter().filter(|answered| **answered).count();
-    if !ended.is_empty() {
-        let word = if width >= COMPLETED_LABEL_MIN_WIDTH { " completed" } else { "" };
-        row.add(StyleRole::Muted, format!(" {answered} of {}{word} ", ended.len()));
+    if !finished.is_empty() {
+        let suffix = if width >= COMPLETED_LABEL_MIN_WIDTH { " completed" } else { "" };
+        row.add(StyleRole::Muted, format!(" {successes} of {}{suffix} ", finished.len()));
     }
     row
+}
+
+/// Returns whether a finished request counts as failed under the run's contract with its clients.
+fn has_failed(request: &Operation, run: &RunView<'_>) -> bool {
+    run.session.requests().contract.status_of(request, request.called_at).is_failed()
 }

@@ -26,7 +26,7 @@ impl View for Log {
 
     fn render(
         &self,
-        _moment: &RunView<'_>,
+        _run: &RunView<'_>,
         options: &ViewOptions<'_>,
         area: Rect,
         buf: &mut Buffer,

@@ -1,4 +1,14 @@
-//! The events pane: notable events, newest last. Routine events are collapsed into counts.
+//! The events pane: a list of what happened in the run, newest last.
+//!
+//! The list has three kinds of `Line`:
+//!
+//! - A *notable* trace record, such as a crash or an election, has a line of its own.
+//! - A *finding* is an error or a failure that an oracle (a checker of the run) reported. It
+//!   appears below the record that raised it.
+//! - Consecutive *routine* records share a line of counts: `· 4 heartbeats, 2 messages in 80 ms`.
+//!
+//! The list is built by reading the trace backwards, so lines are stored newest first: index 0 is
+//! at the bottom of the pane. A line wraps over several screen rows if the pane is narrow.
 
 use std::iter::Peekable;
 
@@ -7,14 +17,17 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{RECORDS_READ_MAX, draw_pane_border, found_so_far, is_selected, milestones_so_far};
+use super::{
+    RECORDS_READ_MAX, draw_pane_border, findings_so_far, is_finding, is_selected,
+    milestones_so_far, scroll_of,
+};
 use crate::english;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
 use crate::oracles::Severity;
 use crate::sim::{
-    CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId, Instant,
-    MessageClass, ProtocolEvent, Record, Role, Span,
+    Address, CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId,
+    Instant, MessageClass, ProtocolEvent, Record, Role, Span,
 };
 pub use crate::tui::widgets::event_glyphs::describe;
 use crate::tui::widgets::styled_row::{Row, rows};
@@ -31,7 +44,7 @@ const INDENT: usize = 12;
 #[derive(Debug)]
 pub struct Events;
 
-/// One row of the event list.
+/// One entry of the event list.
 #[derive(Debug)]
 enum Line<'a> {
     /// A notable record, which gets its own row.
@@ -46,24 +59,27 @@ enum Line<'a> {
 /// list collapses into one row.
 #[derive(Clone, Copy, Debug, Default)]
 struct RoutineCounts {
-    at: Instant,
-    newest: EventId,
+    newest_at: Instant,
+    oldest_at: Instant,
+    newest_record: EventId,
     probes: usize,
     messages: usize,
-    writes: usize,
+    disk_writes: usize,
     timers: usize,
     log_updates: usize,
-    updates: usize,
-    changes: usize,
-    attempts: usize,
-    calls: usize,
+    store_updates: usize,
+    state_changes: usize,
+    retries: usize,
+    requests: usize,
     responses: usize,
     failed_calls: usize,
-    lost: usize,
-    lost_by: Option<FaultId>,
+    dropped: usize,
+    /// A fault that dropped one of the messages.
+    dropped_by: Option<FaultId>,
+    /// Number of errors that a fault-tolerance mechanism stopped from spreading.
     contained: usize,
+    /// The name of a mechanism that contained an error.
     contained_by: &'static str,
-    oldest: Instant,
 }
 
 impl View for Events {
@@ -88,154 +104,197 @@ impl View for Events {
         if inner.is_empty() {
             return;
         }
+
+        let width = usize::from(inner.width);
         let height = usize::from(inner.height);
-        let scroll = if options.focus == Pane::Events { options.scroll } else { 0 };
-        let lines = lines(run.session, options.event, scroll + height);
-        let wrap = |line: &Line<'_>| {
-            line.row(run, options, inner.width.into()).wrapped(inner.width.into(), INDENT)
+        let scroll = scroll_of(Pane::Events, options);
+        let list = EventList {
+            run,
+            options,
+            width,
+            lines: read_lines(run.session, options.event, scroll + height),
         };
-        let first = scroll_offset(&lines, options.event, (scroll, height), &|it| wrap(it).len());
-        let mut shown = Vec::new();
-        for line in lines.iter().skip(first) {
-            let own = wrap(line);
-            if shown.len() + own.len() > height && !shown.is_empty() {
+
+        // Fill the pane from the bottom up, with whole lines only.
+        let mut bottom_up = Vec::new();
+        for line in list.lines.iter().skip(list.bottom_line(scroll, height)) {
+            let line_rows = list.wrap(line);
+            if bottom_up.len() + line_rows.len() > height && !bottom_up.is_empty() {
                 break;
             }
-            shown.extend(own.into_iter().rev().map(|row| (line, row)));
+            bottom_up.extend(line_rows.into_iter().rev().map(|row| (line, row)));
         }
-        for ((line, row), place) in shown.iter().rev().zip(rows(inner)) {
-            row.draw(place, buf);
+
+        for ((line, row), row_area) in bottom_up.iter().rev().zip(rows(inner)) {
+            row.draw(row_area, buf);
             let target = Selection::Record(line.id());
-            if is_selected(options, target) && !matches!(line, Line::Routine(_)) {
-                styled_row::select(place, options.theme, buf);
+            if is_selected(options, target) && !line.is_routine() {
+                styled_row::select(row_area, options.theme, buf);
             }
-            hits.push(Hit { area: place, pane: Pane::Events, target });
+            hits.push(Hit { area: row_area, pane: Pane::Events, target });
         }
     }
 }
 
-/// Returns how far to scroll the event list back from its newest row, so that the selected row is
-/// visible.
-fn scroll_offset(
-    lines: &[Line<'_>],
-    event: Option<EventId>,
-    (scroll, height): (usize, usize),
-    rows_of: &dyn Fn(&Line<'_>) -> usize,
-) -> usize {
-    // The newest line of the page that has the line `oldest` at its top.
-    let page_from = |oldest: usize, height: usize| {
-        let mut used = 0;
-        let fits = |place: &usize| {
-            used += rows_of(&lines[*place]);
-            used <= height
-        };
-        (0..lines.len().min(oldest + 1)).rev().take_while(fits).last().unwrap_or(oldest)
-    };
-    let last_page = page_from(lines.len().saturating_sub(1), height);
-    let selected = event.and_then(|id| {
-        lines.iter().position(|line| !matches!(line, Line::Routine(_)) && line.id() == id)
-    });
-    match selected {
-        Some(at) if at < scroll || page_from(at, height) > scroll => page_from(at, height / 2 + 1),
-        _ => scroll,
-    }
-    .min(last_page)
+/// The lines of the event list, and what is needed to wrap them to the pane's width.
+struct EventList<'a> {
+    run: &'a RunView<'a>,
+    options: &'a ViewOptions<'a>,
+    width: usize,
+    /// Newest first.
+    lines: Vec<Line<'a>>,
 }
 
-/// Builds the event list, newest first, stopping once it has more than `enough` rows and includes
+impl<'a> EventList<'a> {
+    fn wrap(&self, line: &Line<'_>) -> Vec<Row<'a>> {
+        line.row(self.run, self.options, self.width).wrapped(self.width, INDENT)
+    }
+
+    /// Returns the index of the line to draw at the bottom of the pane. That is normally `scroll`,
+    /// but if the selected line would then be hidden, the list is centred on it.
+    fn bottom_line(&self, scroll: usize, height: usize) -> usize {
+        let selected = self.options.event.and_then(|id| {
+            self.lines.iter().position(|line| !line.is_routine() && line.id() == id)
+        });
+        let bottom = match selected {
+            // The selected line is below the pane, or above it. Put it in the middle row.
+            Some(index) if index < scroll || self.bottom_of_page(index, height) > scroll => {
+                self.bottom_of_page(index, height / 2 + 1)
+            }
+            _ => scroll,
+        };
+        // Stop scrolling once the oldest line is at the top of the pane.
+        let oldest = self.lines.len().saturating_sub(1);
+        bottom.min(self.bottom_of_page(oldest, height))
+    }
+
+    /// Returns the index of the line at the bottom of a page of `height` rows, if the line at index
+    /// `top` is at its top.
+    fn bottom_of_page(&self, top: usize, height: usize) -> usize {
+        let mut bottom = top;
+        let mut used = 0;
+        for (index, line) in self.lines.iter().enumerate().take(top + 1).rev() {
+            used += self.wrap(line).len();
+            if used > height {
+                break;
+            }
+            bottom = index;
+        }
+        bottom
+    }
+}
+
+/// Builds the event list, newest first, stopping once it has more than `wanted` lines and includes
 /// the selected event.
-fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Line<'_>> {
+fn read_lines(session: &Session, selected: Option<EventId>, wanted: usize) -> Vec<Line<'_>> {
     let next = session.next_record();
     // The trace is read backwards, for at most `RECORDS_READ_MAX` records. To reach a selected
     // event that is far in the past, start shortly after it instead of at the newest record.
-    let far = |id: &EventId| next.0.saturating_sub(id.0) > RECORDS_READ_MAX as u32 / 2;
-    let from = selected.filter(far).map_or(next.0, |id| id.0 + AFTER_SELECTED);
-    let mut found = found_so_far(session).skip_while(|(id, _)| id.0 >= from).peekable();
+    let end = match selected {
+        Some(id) if next.0.saturating_sub(id.0) > RECORDS_READ_MAX as u32 / 2 => {
+            id.0 + AFTER_SELECTED
+        }
+        _ => next.0,
+    };
+    let records = (0..end).rev().map_while(|id| session.record(EventId(id)));
+    let mut findings =
+        findings_so_far(session).skip_while(|finding| finding.record.0 >= end).peekable();
+
     let mut lines = Vec::new();
-    let mut quiet = RoutineCounts::default();
-    let mut seen = selected.is_none_or(|id| id >= next);
-    let records = (0..from).rev().map_while(|id| session.record(EventId(id)));
+    let mut routine = RoutineCounts::default();
+    let mut is_selection_unread = selected.is_some_and(|id| id < next);
     for record in records.take(RECORDS_READ_MAX) {
         let is_selected = selected == Some(record.id);
-        seen |= is_selected;
-        let findings = take_findings_at(&mut found, record.id);
-        if findings.is_empty() && !is_selected && !is_notable(record) {
-            quiet.add(record);
+        if is_selected {
+            is_selection_unread = false;
+        }
+        let raised_findings = take_findings_at(&mut findings, record.id);
+        if raised_findings.is_empty() && !is_selected && !is_notable(record) {
+            routine.add(record);
             continue;
         }
-        quiet.flush(&mut lines);
-        lines.extend(findings.into_iter().map(|milestone| Line::Finding(record.id, milestone)));
+
+        routine.flush(&mut lines);
+        lines.extend(raised_findings.into_iter().map(|finding| Line::Finding(record.id, finding)));
         lines.push(Line::Notable(record));
-        if seen && lines.len() > enough {
+        if !is_selection_unread && lines.len() > wanted {
             break;
         }
     }
-    quiet.flush(&mut lines);
-    if lines.len() <= enough {
-        let oldest = EventId(from.saturating_sub(RECORDS_READ_MAX as u32));
-        lines.extend(earlier_milestones(session, oldest).take(enough - lines.len()));
+    routine.flush(&mut lines);
+
+    if lines.len() <= wanted {
+        let oldest = EventId(end.saturating_sub(RECORDS_READ_MAX as u32));
+        lines.extend(earlier_milestones(session, oldest).take(wanted - lines.len()));
     }
     lines
 }
 
-/// Returns rows for the milestones (notable events) that precede the trace record `oldest`. They
+/// Returns lines for the milestones (notable events) that precede the trace record `oldest`. They
 /// extend the event list into the past, beyond the limited number of records that a frame reads.
 fn earlier_milestones(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
-    let milestones =
-        milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
-    milestones.filter(|milestone| milestone.kind() != Kind::Commit).filter_map(|milestone| {
-        match milestone.kind() {
-            Kind::Error | Kind::Failure | Kind::Gray => {
+    milestones_so_far(session)
+        .skip_while(move |milestone| milestone.record >= oldest)
+        .filter(|milestone| milestone.kind() != Kind::Commit)
+        .filter_map(|milestone| {
+            if is_finding(milestone) {
                 Some(Line::Finding(milestone.record, milestone))
+            } else {
+                session.record(milestone.record).map(Line::Notable)
             }
-            _ => session.record(milestone.record).map(Line::Notable),
-        }
-    })
+        })
 }
 
-/// Removes the findings raised at the trace record `record` from the front of `found`, and returns
-/// them.
+/// Removes the findings raised at the trace record `record` from the front of `findings`, and
+/// returns them.
 fn take_findings_at<'a>(
-    found: &mut Peekable<impl Iterator<Item = (EventId, &'a Milestone)>>,
+    findings: &mut Peekable<impl Iterator<Item = &'a Milestone>>,
     record: EventId,
 ) -> Vec<&'a Milestone> {
-    let mut at = Vec::new();
-    while let Some((_, milestone)) = found.next_if(|(id, _)| *id >= record) {
-        at.push(milestone);
+    let mut raised = Vec::new();
+    while let Some(finding) = findings.next_if(|finding| finding.record >= record) {
+        raised.push(finding);
     }
-    at
+    raised
 }
 
 /// Returns whether a trace record gets its own row in the event list, instead of being counted as
 /// routine.
 fn is_notable(record: &Record) -> bool {
     match &record.what {
+        // Sends, disk activity, calls between services and roles taken in epoch 0 are routine.
         EventKind::Sent { .. }
         | EventKind::Saved { .. }
         | EventKind::Synced { .. }
         | EventKind::Call(_)
         | EventKind::Noted(ProtocolEvent::Role { epoch: 0, .. }) => false,
+        // Of the delivered and dropped (`Withheld`) messages, list only control messages. Requests,
+        // replies and probes are counted.
         EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } => {
             detail.kind.nature == MessageClass::Control
         }
         // List a node's timeout if a missing message caused it, since no other row shows that. Skip
         // the timer of a probe period, which fires whether or not a message is missing.
         EventKind::Fired { timer } => {
-            let by_node = record.who.is_some_and(crate::sim::Address::is_node);
+            let is_at_node = record.who.is_some_and(Address::is_node);
             is_caused_by_absence(record)
-                && by_node
+                && is_at_node
                 && TimerPurpose::of(timer) != Some(TimerPurpose::ProbePeriod)
         }
         // In protocols such as Tendermint, the proposer changes every round. List only the node
         // that becomes proposer, not the one that goes back to being a validator.
         EventKind::Noted(ProtocolEvent::Role { role: Role::Validator, .. }) => false,
-        EventKind::Noted(note) => {
-            use ProtocolEvent::{Appended, Contained, Decided, Holds, Prepared, Stored};
-            let quiet = matches!(note, Appended { .. } | Decided { .. } | Contained { .. });
-            !quiet && !matches!(note, Holds(_) | Prepared { .. } | Stored { .. })
-        }
-        EventKind::Client(note) => {
-            matches!(note, ClientReport::GaveUp { .. } | ClientReport::Judged { .. })
+        EventKind::Noted(
+            ProtocolEvent::Appended { .. }
+            | ProtocolEvent::Prepared { .. }
+            | ProtocolEvent::Decided { .. }
+            | ProtocolEvent::Holds(_)
+            | ProtocolEvent::Stored { .. }
+            | ProtocolEvent::Contained { .. },
+        ) => false,
+        // List a request that the client gave up on, and a monitor's verdict on a node.
+        EventKind::Client(report) => {
+            matches!(report, ClientReport::GaveUp { .. } | ClientReport::Judged { .. })
         }
         // Every node boots at time zero, so only restarts are shown.
         EventKind::Booted => record.at > Instant::ZERO,
@@ -243,6 +302,7 @@ fn is_notable(record: &Record) -> bool {
     }
 }
 
+/// Returns whether a record happened because a message did not arrive, as a timeout does.
 fn is_caused_by_absence(record: &Record) -> bool {
     record.because.iter().any(|cause| matches!(cause, CausalParent::LackOf(_)))
 }
@@ -251,9 +311,11 @@ impl RoutineCounts {
     /// Adds a trace record to the count for its kind. Records must be added newest first.
     fn add(&mut self, record: &Record) {
         if self.total() == 0 {
-            (self.at, self.newest) = (record.at, record.id);
+            self.newest_at = record.at;
+            self.newest_record = record.id;
         }
-        self.oldest = record.at;
+        self.oldest_at = record.at;
+
         let counter = match &record.what {
             // Skip sends and syncs to avoid counting twice: a message is counted when it is
             // delivered or dropped, and a disk write when it is issued.
@@ -261,46 +323,47 @@ impl RoutineCounts {
             EventKind::Delivered { detail, .. } if detail.kind.nature == MessageClass::Probe => {
                 &mut self.probes
             }
-            // A monitor's probe is counted with the messages, and is no request of a client.
-            EventKind::Client(_) if matches!(record.who, Some(crate::sim::Address::Monitor(_))) => {
+            // A monitor's probe is not a client request. It is counted with the messages.
+            EventKind::Client(_) if matches!(record.who, Some(Address::Monitor(_))) => {
                 return;
             }
             EventKind::Delivered { .. } => &mut self.messages,
             EventKind::Withheld { why, .. } => {
                 if let DropReason::Fault(fault) = why {
-                    self.lost_by = Some(*fault);
+                    self.dropped_by = Some(*fault);
                 }
-                &mut self.lost
+                &mut self.dropped
             }
             EventKind::Call(CallEvent::Failed { .. }) => &mut self.failed_calls,
-            EventKind::Saved { .. } => &mut self.writes,
+            EventKind::Saved { .. } => &mut self.disk_writes,
             EventKind::Fired { .. } => &mut self.timers,
-            EventKind::Client(ClientReport::Called { .. }) => &mut self.calls,
+            EventKind::Client(ClientReport::Called { .. }) => &mut self.requests,
             EventKind::Client(ClientReport::Returned { .. }) => &mut self.responses,
             EventKind::Noted(ProtocolEvent::Contained { by, .. }) => {
                 self.contained_by = by;
                 &mut self.contained
             }
-            EventKind::Client(ClientReport::Retried { .. }) => &mut self.attempts,
+            EventKind::Client(ClientReport::Retried { .. }) => &mut self.retries,
             EventKind::Noted(ProtocolEvent::Holds(_) | ProtocolEvent::Stored { .. }) => {
-                &mut self.updates
+                &mut self.store_updates
             }
             EventKind::Noted(
                 ProtocolEvent::Appended { .. }
                 | ProtocolEvent::Prepared { .. }
                 | ProtocolEvent::Decided { .. },
             ) => &mut self.log_updates,
-            EventKind::Noted(_) => &mut self.changes,
+            EventKind::Noted(_) => &mut self.state_changes,
             _ => return,
         };
         *counter += 1;
     }
 
     fn total(&self) -> usize {
-        let messages = self.probes + self.messages + self.lost;
-        let notes = self.log_updates + self.updates + self.changes + self.contained;
-        let calls = self.calls + self.attempts + self.responses + self.failed_calls;
-        messages + self.writes + self.timers + notes + calls
+        let messages = self.probes + self.messages + self.dropped;
+        let protocol_events =
+            self.log_updates + self.store_updates + self.state_changes + self.contained;
+        let client_events = self.requests + self.retries + self.responses + self.failed_calls;
+        messages + self.disk_writes + self.timers + protocol_events + client_events
     }
 
     /// Appends the accumulated counts of routine records to `lines` as one row, if there are any,
@@ -312,53 +375,68 @@ impl RoutineCounts {
         *self = RoutineCounts::default();
     }
 
+    /// Builds the row of counts. Dropped messages and contained errors come first, and the other
+    /// counts follow in the longest wording that fits. Requests, or else timers, are named only if
+    /// nothing else was itemised.
     fn row<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-        let mut row = Row::new(options.theme).say(StyleRole::Muted, format!("{:>9} ", self.at));
-        if self.lost > 0 {
-            let by = self.lost_by.map_or_else(String::new, |fault| format!(" by {fault}"));
-            row.add(
-                StyleRole::Lost,
-                format!("✗ {} dropped{by}  ", english::count(self.lost, "message")),
-            );
+        let mut row = time_row(options, self.newest_at);
+        if self.dropped > 0 {
+            let messages = english::count(self.dropped, "message");
+            let by = self.dropped_by.map_or_else(String::new, |fault| format!(" by {fault}"));
+            row.add(StyleRole::Lost, format!("✗ {messages} dropped{by}  "));
         }
         if self.contained > 0 {
             let by = crate::mechanisms::title(self.contained_by);
             row.add(StyleRole::Contained, format!("▣ {} contained by {by}  ", self.contained));
         }
-        let counted = [
+
+        let counts = self.itemised_counts();
+        if !counts.is_empty() {
+            // If no wording fits in the rest of the row, leave these counts out instead of
+            // wrapping.
+            let mut wordings = self.wordings(&counts).into_iter();
+            let fitting = wordings.find(|text| row.width() + text.width() <= width);
+            row.add(StyleRole::Muted, fitting.unwrap_or_default());
+        } else if self.requests > 0 {
+            row.add(StyleRole::Muted, format!("· {}", english::count(self.requests, "request")));
+        } else if self.dropped + self.contained == 0 {
+            row.add(StyleRole::Muted, format!("· {}", english::count(self.timers, "timer")));
+        }
+        row
+    }
+
+    /// Lists the counts that are not zero, such as `3 heartbeats`. Leaves out requests and timers.
+    fn itemised_counts(&self) -> Vec<String> {
+        let counts = [
             (self.responses, "response"),
             (self.failed_calls, "failed call"),
             (self.probes, "heartbeat"),
             (self.messages, "message"),
-            (self.writes, "disk write"),
+            (self.disk_writes, "disk write"),
             (self.log_updates, "log update"),
-            (self.updates, "update"),
-            (self.changes, "state change"),
-            (self.attempts, "repeated attempt"),
+            (self.store_updates, "update"),
+            (self.state_changes, "state change"),
+            (self.retries, "repeated attempt"),
         ];
-        let counted = counted.into_iter().filter(|(number, _)| *number > 0);
-        let counts: Vec<String> =
-            counted.map(|(number, one)| english::count(number, one)).collect();
-        if !counts.is_empty() {
-            let period = match self.at.since(self.oldest) {
-                Span::ZERO => String::new(),
-                period => format!(" in {}", event_glyphs::span(period)),
-            };
-            let others = self.total() - self.lost - self.contained;
-            let forms = [
-                format!("· {}{period}", counts.join(", ")),
-                format!("· {}{period}", english::count(others, "routine event")),
-                format!("· {}", english::count(others, "routine event")),
-            ];
-            // Beside a loss, the routine events are not worth a second row.
-            let fitting = forms.into_iter().find(|it| row.width() + it.width() <= width);
-            row.add(StyleRole::Muted, fitting.unwrap_or_default());
-        } else if self.calls > 0 {
-            row.add(StyleRole::Muted, format!("· {}", english::count(self.calls, "request")));
-        } else if self.lost + self.contained == 0 {
-            row.add(StyleRole::Muted, format!("· {}", english::count(self.timers, "timer")));
-        }
-        row
+        counts
+            .into_iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, noun)| english::count(count, noun))
+            .collect()
+    }
+
+    /// Returns alternative summaries of the routine events, longest first.
+    fn wordings(&self, itemised_counts: &[String]) -> [String; 3] {
+        let period = match self.newest_at.since(self.oldest_at) {
+            Span::ZERO => String::new(),
+            period => format!(" in {}", event_glyphs::span(period)),
+        };
+        let total = english::count(self.total() - self.dropped - self.contained, "routine event");
+        [
+            format!("· {}{period}", itemised_counts.join(", ")),
+            format!("· {total}{period}"),
+            format!("· {total}"),
+        ]
     }
 }
 
@@ -367,44 +445,53 @@ impl Line<'_> {
         match self {
             Line::Notable(record) => record.id,
             Line::Finding(id, _) => *id,
-            Line::Routine(quiet) => quiet.newest,
+            Line::Routine(counts) => counts.newest_record,
         }
     }
 
+    const fn is_routine(&self) -> bool {
+        matches!(self, Line::Routine(_))
+    }
+
     fn row<'a>(&self, run: &RunView<'_>, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-        let row = Row::new(options.theme);
         match self {
-            Line::Routine(quiet) => quiet.row(options, width),
-            Line::Finding(_, milestone) => {
-                let is_classified =
-                    matches!(milestone.what, MilestoneEvent::Found(_, Severity::Failure, _));
-                let (style, word) = match milestone.kind() {
-                    // The description of this finding already starts with its failure class, so do
-                    // not prefix it with "failure: ".
-                    Kind::Failure if is_classified => (StyleRole::Failure, ""),
-                    Kind::Failure => (StyleRole::Failure, "failure: "),
-                    // A gray failure's description is self-explanatory, so it gets no "error: "
-                    // prefix.
-                    Kind::Gray => (StyleRole::Error, ""),
-                    _ => (StyleRole::Error, "error: "),
-                };
-                let head = format!("{} {word}", milestone.kind().glyph());
-                row.say(StyleRole::Muted, format!("{:>9} ", milestone.at))
-                    .say(style, head)
-                    .say(style, milestone.to_string())
-            }
-            Line::Notable(record) => {
-                let (glyph, style) = crate::tui::widgets::event_glyphs::mark(record);
-                let text = if is_caused_by_absence(record) { ": no message arrived" } else { "" };
-                let plain = matches!(style, StyleRole::Muted | StyleRole::Message);
-                row.say(StyleRole::Muted, format!("{:>9} ", record.at))
-                    .say(style, format!("{glyph} "))
-                    .say(
-                        if plain { StyleRole::Text } else { style },
-                        run.session.rename(&describe(record, run.words())),
-                    )
-                    .say(StyleRole::Muted, text)
-            }
+            Line::Routine(counts) => counts.row(options, width),
+            Line::Finding(_, finding) => finding_row(finding, options),
+            Line::Notable(record) => record_row(record, run, options),
         }
     }
+}
+
+fn finding_row<'a>(finding: &Milestone, options: &ViewOptions<'a>) -> Row<'a> {
+    let is_classified = matches!(finding.what, MilestoneEvent::Found(_, Severity::Failure, _));
+    let (style, prefix) = match finding.kind() {
+        // The description of this finding already starts with its failure class, so do not prefix
+        // it with "failure: ".
+        Kind::Failure if is_classified => (StyleRole::Failure, ""),
+        Kind::Failure => (StyleRole::Failure, "failure: "),
+        // A gray failure's description is self-explanatory, so it gets no "error: " prefix.
+        Kind::Gray => (StyleRole::Error, ""),
+        _ => (StyleRole::Error, "error: "),
+    };
+    time_row(options, finding.at)
+        .say(style, format!("{} {prefix}", finding.kind().glyph()))
+        .say(style, finding.to_string())
+}
+
+fn record_row<'a>(record: &Record, run: &RunView<'_>, options: &ViewOptions<'a>) -> Row<'a> {
+    let (glyph, glyph_style) = event_glyphs::mark(record);
+    let text_style = match glyph_style {
+        StyleRole::Muted | StyleRole::Message => StyleRole::Text,
+        style => style,
+    };
+    let reason = if is_caused_by_absence(record) { ": no message arrived" } else { "" };
+    time_row(options, record.at)
+        .say(glyph_style, format!("{glyph} "))
+        .say(text_style, run.session.rename(&describe(record, run.words())))
+        .say(StyleRole::Muted, reason)
+}
+
+/// Starts a row with a simulated time.
+fn time_row<'a>(options: &ViewOptions<'a>, at: Instant) -> Row<'a> {
+    Row::new(options.theme).say(StyleRole::Muted, format!("{at:>9} "))
 }

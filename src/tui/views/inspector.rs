@@ -1,21 +1,42 @@
-//! The inspector pane: details of the selected node, client, link or trace record. With no
-//! selection, it shows whether each checked property holds.
+//! The inspector pane: details of the selected node, client, monitor, link or trace record. With no
+//! selection, it shows the leader and whether each checked property holds.
+//!
+//! `contents` picks the function that describes the selection. Most rows are a name and a value,
+//! and `render` wraps and scrolls them:
+//!
+//! ```text
+//!  state         follower
+//!  disk          durable, all synced
+//!  clock         accurate
+//! ```
+//!
+//! Oracles check properties while the run goes on. A *finding* is one violation, and a *verdict* is
+//! the result for one property so far. `Session::rename` replaces raw ids in a text with the names
+//! that the run uses for them.
 
+use std::cmp::Reverse;
+
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{client_vs_monitor_health, clients, draw_pane_border};
+use super::{
+    RECORDS_READ_MAX, VALUE_COLUMN, client_vs_monitor_health, clients, draw_pane_border,
+    name_value_row, scroll_of,
+};
 use crate::lab::assessment;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::text::message_label;
 use crate::lab::trace_queries::received_messages;
 use crate::lab::{FaultStatus, Session};
-use crate::oracles::{Severity, Signal, State, Verdict, display_names};
-use crate::sim::collections::Sort;
+use crate::oracles::{Finding, Severity, Signal, State, Verdict, display_names};
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
+use crate::sim::{
+    Address, CausalParent, CrashDurability, EventId, EventKind, Inspection, NodeSnapshot,
+    ProcessState, Span,
+};
 use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::{Row, first_fit, rows};
@@ -26,9 +47,12 @@ use crate::{faults, mechanisms};
 const LOG_ROWS: usize = 64;
 /// Maximum number of peers whose last message is listed.
 const PEERS_MAX: usize = 8;
-/// The screen column at which the value starts in a "name value" row.
-const VALUE_COLUMN: usize = 15;
-
+/// Maximum number of a node's key-value pairs that are listed.
+const STORE_ENTRIES_MAX: usize = 16;
+/// Maximum number of messages in flight that are listed for a link.
+const IN_FLIGHT_MAX: usize = 32;
+/// Maximum number of dropped messages that are listed for a link.
+const DROPPED_MAX: usize = 8;
 /// The screen column at which a check's result, such as "held", starts in its row.
 const VERDICT_COLUMN: usize = 27;
 
@@ -36,8 +60,32 @@ const VERDICT_COLUMN: usize = 27;
 #[derive(Debug)]
 pub struct Inspector;
 
-/// Rows of the inspector, each with the item that a click selects.
-type Lines<'a> = Vec<(Row<'a>, Selection)>;
+/// A row of the inspector.
+struct Line<'a> {
+    row: Row<'a>,
+    /// The item that a click selects.
+    target: Selection,
+}
+
+impl<'a> Line<'a> {
+    /// Creates a line that is not clickable.
+    const fn plain(row: Row<'a>) -> Line<'a> {
+        Line { row, target: Selection::Nothing }
+    }
+}
+
+/// What the inspector shows about one selection.
+struct Contents<'a> {
+    /// The name of the selection, for the pane's border.
+    name: String,
+    lines: Vec<Line<'a>>,
+}
+
+impl<'a> Contents<'a> {
+    fn plain(name: String, rows: Vec<Row<'a>>) -> Contents<'a> {
+        Contents { name, lines: rows.into_iter().map(Line::plain).collect() }
+    }
+}
 
 impl View for Inspector {
     fn pane(&self) -> Pane {
@@ -56,414 +104,452 @@ impl View for Inspector {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let (name, lines) = lines(run, options, area.as_size());
+        let Contents { name, lines } = contents(run, options, area.as_size());
         let note = Row::new(options.theme).say(StyleRole::Accent, format!(" {name} "));
         let inner = draw_pane_border(self, &note, options, area, buf);
-        let wrap = |(row, target)| {
-            Row::wrapped(row, inner.width.into(), VALUE_COLUMN)
-                .into_iter()
-                .map(move |row| (row, target))
-        };
-        let lines: Lines<'_> = lines.into_iter().flat_map(wrap).collect();
-        let scroll = if options.focus == Pane::Inspector { options.scroll } else { 0 };
-        let window = Viewport::within(scroll, lines.len(), inner);
-        if let Some(place) = rows(inner).nth(window.shown) {
-            Row::new(options.theme).say(StyleRole::Muted, window.hint()).draw_right(place, 0, buf);
+
+        let mut wrapped = Vec::new();
+        for Line { row, target } in lines {
+            let rows = row.wrapped(inner.width.into(), VALUE_COLUMN);
+            wrapped.extend(rows.into_iter().map(|row| Line { row, target }));
         }
-        for ((row, target), place) in lines[window.range()].iter().zip(rows(inner)) {
-            row.draw(place, buf);
-            if *target != Selection::Nothing {
-                hits.push(Hit { area: place, pane: Pane::Inspector, target: *target });
+
+        let viewport = Viewport::within(scroll_of(Pane::Inspector, options), wrapped.len(), inner);
+        // If the lines overflow, the row after the last visible one holds the scroll hint.
+        if let Some(hint_area) = rows(inner).nth(viewport.shown) {
+            let hint = Row::new(options.theme).say(StyleRole::Muted, viewport.hint());
+            hint.draw_right(hint_area, 0, buf);
+        }
+        for (line, row_area) in wrapped[viewport.range()].iter().zip(rows(inner)) {
+            line.row.draw(row_area, buf);
+            if line.target != Selection::Nothing {
+                hits.push(Hit { area: row_area, pane: Pane::Inspector, target: line.target });
             }
         }
     }
 }
 
-/// Returns the name of the selection and the rows that describe it.
-fn lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> (String, Lines<'a>) {
-    let chosen = match (options.target, options.event) {
+/// Describes the selected node, client or link, or else the selected event. If nothing is selected,
+/// describes the leader and the checks.
+fn contents<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Contents<'a> {
+    let selection = match (options.target, options.event) {
         (Selection::Nothing, Some(event)) => Selection::Record(event),
         (target, _) => target,
     };
-    let plain = |rows: Vec<Row<'a>>| -> Lines<'a> {
-        rows.into_iter().map(|row| (row, Selection::Nothing)).collect()
-    };
-    match chosen {
-        Selection::Member(who) if who.is_node() => {
-            let node = run.session.inspect(who, LOG_ROWS);
-            (
-                who.to_string(),
-                plain(node.map_or_else(Vec::new, |node| node_rows(run, options, &node, size))),
-            )
+    match selection {
+        Selection::Member(member) => {
+            let rows = match member {
+                node if node.is_node() => node_rows(run, options, node, LOG_ROWS, size),
+                Address::Monitor(_) => {
+                    client_vs_monitor_health::monitor_rows(run, options, member, size)
+                }
+                client => client_rows(run, options, client),
+            };
+            Contents::plain(member.to_string(), rows)
         }
-        Selection::Member(who @ Address::Monitor(_)) => (
-            who.to_string(),
-            plain(client_vs_monitor_health::monitor_rows(run, options, who, size)),
-        ),
-        Selection::Member(who) => (who.to_string(), plain(client_rows(run, options, who))),
         Selection::Link(from, to) => {
-            (format!("{from} → {to}"), plain(link_rows(run, options, from, to)))
+            Contents::plain(format!("{from} → {to}"), link_rows(run, options, from, to))
         }
-        Selection::Record(id) => (format!("event {id}"), record_rows(run, options, id)),
+        Selection::Record(id) => {
+            Contents { name: format!("event {id}"), lines: record_lines(run, options, id) }
+        }
         Selection::Nothing => {
-            let leader = assessment::leaders(run.scene).first().map(|it| it.address);
-            let who = leader.unwrap_or(Address::Node(1));
-            let node = run.session.inspect(who, 0);
-            let mut rows = node.map_or_else(Vec::new, |node| node_rows(run, options, &node, size));
+            let node = assessment::leaders(run.scene)
+                .first()
+                .map_or(Address::Node(1), |leader| leader.address);
+            // Ask for no log entries, so that the checks follow the state of the node directly.
+            let mut rows = node_rows(run, options, node, 0, size);
             rows.push(heading(options, "checks and settings"));
-            rows.extend(run_rows(run, options, size));
-            (format!("{who} and the checks"), plain(rows))
+            rows.extend(check_and_setting_rows(run, options, size));
+            Contents::plain(format!("{node} and the checks"), rows)
         }
     }
 }
 
-const fn status_style(status: FaultStatus) -> StyleRole {
-    match status {
-        FaultStatus::Dormant => StyleRole::Dormant,
-        FaultStatus::Active => StyleRole::Active,
-        FaultStatus::Healed => StyleRole::Healed,
-    }
-}
-
-const fn severity_glyph(grade: Severity) -> (char, StyleRole) {
-    match grade {
-        Severity::Deviation | Severity::Breach => ('◆', StyleRole::Error),
-        Severity::Failure => ('✗', StyleRole::Failure),
-        Severity::Stall => ('‖', StyleRole::Failure),
-    }
-}
-
-/// Builds a row with a name and a value aligned to the value column.
-fn name_value_row<'a>(
-    options: &ViewOptions<'a>,
-    name: &str,
-    style: StyleRole,
-    value: impl Into<String>,
-) -> Row<'a> {
-    let mut row = Row::new(options.theme).say(StyleRole::Muted, format!(" {name}"));
-    row.tab(VALUE_COLUMN);
-    row.say(style, value.into())
-}
-
-fn heading<'a>(options: &ViewOptions<'a>, text: &'static str) -> Row<'a> {
-    Row::new(options.theme).say(StyleRole::Title, " ").say(StyleRole::Title, text)
-}
-
+/// Describes a node, with at most `log_entries` entries of its log.
 fn node_rows<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
-    node: &Inspection,
+    address: Address,
+    log_entries: usize,
     size: Size,
 ) -> Vec<Row<'a>> {
-    let scene = &node.node;
-    let role = scene.glance.role;
-    let (style, state) = match scene.life {
-        ProcessState::Up => (StyleRole::Text, run.words().role(role).to_owned()),
-        life => (StyleRole::Active, format!("{}, was {}", life.word(), run.words().role(role))),
-    };
-    let mut lines = vec![name_value_row(options, "state", style, state)];
-    for id in &scene.faults {
-        if let Some((fault, stage)) = run.faults.iter().find(|(fault, _)| fault.id == *id) {
-            let (class, variant) = (faults::class(&fault.spec), faults::variant(&fault.spec));
-            let text = format!("{id} {}: {}, {}", stage.title(), class.title(), variant.title());
-            lines.push(name_value_row(options, "fault", status_style(*stage), text));
-        }
-    }
-    lines.extend(client_vs_monitor_health::node_rows(run, options, scene.address, size));
-    if scene.life == ProcessState::Down {
-        lines.push(heading(options, "last state before the crash"));
+    let Some(inspection) = run.session.inspect(address, log_entries) else { return Vec::new() };
+    let Inspection { node, report, .. } = &inspection;
+
+    let mut rows = vec![state_row(run, options, node)];
+    rows.extend(node_fault_rows(run, options, node));
+    rows.extend(client_vs_monitor_health::node_rows(run, options, node.address, size));
+
+    if node.life == ProcessState::Down {
+        rows.push(heading(options, "last state before the crash"));
     }
     // Add a row for each field in the node's own state report, including its term.
-    for (name, value) in &node.report.rows {
-        lines.push(name_value_row(options, name, StyleRole::Text, value.clone()));
+    for (name, value) in &report.rows {
+        rows.push(name_value_row(options, name, StyleRole::Text, value.clone()));
     }
-    for (name, due) in &node.timers {
-        let (name, left) = (timer_title(name), due.since(run.scene.now));
-        let text = match scene.life {
-            ProcessState::Paused => format!("{name}, paused"),
-            _ => format!("{name} in {}", event_glyphs::span(left)),
-        };
-        lines.push(name_value_row(options, "timer", StyleRole::Text, text));
+    rows.extend(timer_rows(run, options, &inspection));
+
+    if shows_disk(run, node) {
+        rows.push(disk_row(options, node));
     }
-    lines.extend(super::has_disk(run, scene).then(|| disk_row(options, node)));
-    lines.push(clock_row(options, node));
-    lines.extend(work_row(options, node));
-    lines.extend(observation_rows(run, options, scene.address));
-    lines.extend(log_rows(run, options, node));
-    if !node.report.store.is_empty() {
-        let pairs = node
-            .report
-            .store
-            .iter()
-            .take(16)
-            .map(|(key, value)| format!("k{key}={}", run.session.names().value(*value)));
-        lines.push(name_value_row(
+    rows.push(clock_row(options, node));
+    rows.extend(inbox_row(options, node));
+    rows.extend(observation_rows(run, options, node.address));
+    rows.extend(log_rows(run, options, &inspection));
+    if !report.store.is_empty() {
+        rows.push(store_row(run, options, &report.store));
+    }
+    rows
+}
+
+fn state_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
+    let role = run.words().role(node.glance.role);
+    match node.life {
+        ProcessState::Up => name_value_row(options, "state", StyleRole::Text, role),
+        state => name_value_row(
             options,
-            "store",
-            StyleRole::Text,
-            pairs.collect::<Vec<_>>().join(" "),
-        ));
+            "state",
+            StyleRole::Active,
+            format!("{}, was {role}", state.word()),
+        ),
     }
-    lines
+}
+
+fn node_fault_rows<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+    node: &NodeSnapshot,
+) -> Vec<Row<'a>> {
+    let mut rows = Vec::new();
+    for id in &node.faults {
+        if let Some((fault, status)) = run.faults.iter().find(|(fault, _)| fault.id == *id) {
+            let class = faults::class(&fault.spec).title();
+            let variant = faults::variant(&fault.spec).title();
+            let text = format!("{id} {}: {class}, {variant}", status.title());
+            rows.push(name_value_row(options, "fault", status_style(*status), text));
+        }
+    }
+    rows
+}
+
+fn timer_rows<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+    inspection: &Inspection,
+) -> Vec<Row<'a>> {
+    let mut rows = Vec::new();
+    for (timer, due) in &inspection.timers {
+        let title = timer_title(timer);
+        let text = match inspection.node.life {
+            ProcessState::Paused => format!("{title}, paused"),
+            _ => format!("{title} in {}", event_glyphs::span(due.since(run.scene.now))),
+        };
+        rows.push(name_value_row(options, "timer", StyleRole::Text, text));
+    }
+    rows
+}
+
+/// Returns whether to show a node's disk status. For a service instance, it is shown only if the
+/// disk is faulty.
+fn shows_disk(run: &RunView<'_>, node: &NodeSnapshot) -> bool {
+    let durability = node.mood;
+    run.session.scenario().services().is_none() || durability != CrashDurability::Durable
+}
+
+fn disk_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
+    let durability = node.mood.word();
+    let text = match node.unsynced {
+        0 => format!("{durability}, all synced"),
+        writes => format!("{durability}, {writes} not synced yet"),
+    };
+    name_value_row(options, "disk", StyleRole::Text, text)
+}
+
+/// Describes how far a node's clock is from simulated time, and its drift in parts per million.
+fn clock_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
+    if node.clock_offset_us == 0 && node.clock_drift_ppm == 0 {
+        return name_value_row(options, "clock", StyleRole::Text, "accurate");
+    }
+    let offset = event_glyphs::span(Span(node.clock_offset_us.unsigned_abs()));
+    let direction = if node.clock_offset_us < 0 { "behind" } else { "ahead" };
+    let drift = match node.clock_drift_ppm {
+        0 => String::new(),
+        ppm => format!(", drifts {ppm:+} ppm"),
+    };
+    name_value_row(options, "clock", StyleRole::Active, format!("{offset} {direction}{drift}"))
+}
+
+/// Describes a node's queue, if events are waiting or a fault has slowed the node.
+fn inbox_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Option<Row<'a>> {
+    // `service` is the time that the node takes to handle one event.
+    let text = match (node.inbox, node.service) {
+        (0, Span::ZERO) => return None,
+        (queued, Span::ZERO) => format!("{queued} queued"),
+        (queued, service_time) => {
+            format!("{queued} queued, each event takes {}", event_glyphs::span(service_time))
+        }
+    };
+    Some(name_value_row(options, "inbox", StyleRole::Active, text))
 }
 
 /// Lists what a node can observe of the others: the last message from each, or silence.
 fn observation_rows<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
-    who: Address,
+    node: Address,
 ) -> Vec<Row<'a>> {
-    let heard = received_messages::last_words(run.session, &[who]);
-    let mut newest: Vec<_> = heard.iter().collect();
-    newest.order_by_key(|(_, message)| std::cmp::Reverse(message.at));
-    let peers = run.scene.nodes.iter().map(|node| node.address).filter(|node| *node != who);
-    let silent: Vec<Address> = peers.filter(|node| !heard.contains_key(node)).collect();
-    let rows = newest.into_iter().take(PEERS_MAX).map(|(from, message)| {
+    let mut rows = vec![heading(options, "what it can observe: the last messages")];
+
+    let last_messages = received_messages::last_words(run.session, &[node]);
+    let mut newest_first: Vec<_> = last_messages.iter().collect();
+    newest_first.sort_by_key(|(_, message)| Reverse(message.at));
+    for (from, message) in newest_first.into_iter().take(PEERS_MAX) {
         let text = format!("{}, {}", message.says, event_glyphs::ago(run.scene.now, message.at));
-        name_value_row(options, &format!("from {from}"), StyleRole::Text, text)
-    });
-    let others = heard.len().saturating_sub(PEERS_MAX);
-    let others = (others > 0)
-        .then(|| name_value_row(options, "", StyleRole::Muted, format!("and {others} more")));
-    let silent = (!silent.is_empty()).then(|| {
-        name_value_row(options, "none lately", StyleRole::Error, names(&silent, PEERS_MAX))
-    });
-    let title = heading(options, "what it can observe: the last messages");
-    std::iter::once(title).chain(rows).chain(others).chain(silent).collect()
-}
-
-fn disk_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Row<'a> {
-    let unsynced = match node.node.unsynced {
-        0 => "all synced".to_owned(),
-        writes => format!("{writes} not synced yet"),
-    };
-    name_value_row(
-        options,
-        "disk",
-        StyleRole::Text,
-        format!("{}, {unsynced}", node.node.mood.word()),
-    )
-}
-
-fn clock_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Row<'a> {
-    let (offset, drift) = (node.node.clock_offset_us, node.node.clock_drift_ppm);
-    if (offset, drift) == (0, 0) {
-        return name_value_row(options, "clock", StyleRole::Text, "accurate");
+        rows.push(name_value_row(options, &format!("from {from}"), StyleRole::Text, text));
     }
-    let sign = if offset < 0 { "behind" } else { "ahead" };
-    let off = event_glyphs::span(Span(offset.unsigned_abs()));
-    let drift = if drift == 0 { String::new() } else { format!(", drifts {drift:+} ppm") };
-    name_value_row(options, "clock", StyleRole::Active, format!("{off} {sign}{drift}"))
-}
-
-fn work_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Option<Row<'a>> {
-    let (inbox, service) = (node.node.inbox, node.node.service);
-    if inbox == 0 && service == Span::ZERO {
-        return None;
+    let unlisted = last_messages.len().saturating_sub(PEERS_MAX);
+    if unlisted > 0 {
+        rows.push(name_value_row(options, "", StyleRole::Muted, format!("and {unlisted} more")));
     }
-    let slow = match service {
-        Span::ZERO => String::new(),
-        time => format!(", each event takes {}", event_glyphs::span(time)),
-    };
-    Some(name_value_row(options, "inbox", StyleRole::Active, format!("{inbox} queued{slow}")))
+
+    let peers = run.scene.nodes.iter().map(|peer| peer.address).filter(|peer| *peer != node);
+    let silent: Vec<Address> = peers.filter(|peer| !last_messages.contains_key(peer)).collect();
+    if !silent.is_empty() {
+        rows.push(name_value_row(
+            options,
+            "none lately",
+            StyleRole::Error,
+            names(&silent, PEERS_MAX),
+        ));
+    }
+    rows
 }
 
 /// Lists a node's log, newest first. A glyph and a word mark whether each entry is committed.
-fn log_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &Inspection) -> Vec<Row<'a>> {
-    let mut lines = Vec::new();
+fn log_rows<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+    inspection: &Inspection,
+) -> Vec<Row<'a>> {
     // Label log entries with the first letter of the protocol's word for an entry, or else for an
     // epoch: `t4` for term 4.
     let terms = run.words();
-    let letter = if terms.entry.is_empty() { terms.epoch } else { terms.entry }.get(..1);
-    let settled = if terms.decided.is_empty() { "committed" } else { terms.decided };
-    for (k, entry) in node.report.log.iter().rev().enumerate() {
-        let name = if k == 0 { "log" } else { "" };
-        let (glyph, style, word) = if entry.decided {
-            ('✓', StyleRole::Text, settled.to_owned())
+    let epoch_word = if terms.entry.is_empty() { terms.epoch } else { terms.entry };
+    let letter = epoch_word.get(..1);
+    let committed = if terms.decided.is_empty() { "committed" } else { terms.decided };
+
+    let mut rows = Vec::new();
+    for entry in inspection.report.log.iter().rev() {
+        let name = if rows.is_empty() { "log" } else { "" };
+        let (glyph, style, status) = if entry.decided {
+            ('✓', StyleRole::Text, committed.to_owned())
         } else {
-            ('…', StyleRole::Candidate, format!("not {settled}"))
+            ('…', StyleRole::Candidate, format!("not {committed}"))
         };
         let epoch = letter.map_or_else(String::new, |letter| format!("{letter}{} ", entry.epoch));
         let text =
             format!("{glyph} {:>4} {epoch}{:<18}", entry.slot, run.session.rename(&entry.text));
-        lines.push(name_value_row(options, name, style, text).say(StyleRole::Muted, word));
+        rows.push(name_value_row(options, name, style, text).say(StyleRole::Muted, status));
     }
-    lines
+    rows
 }
 
-fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, who: Address) -> Vec<Row<'a>> {
-    let calls = &clients::recent_requests(run, who);
-    let mut lines = vec![heading(options, "requests, newest first")];
-    for call in calls {
-        let mut row =
-            Row::new(options.theme).say(StyleRole::Muted, format!(" #{:<6}", call.call.1));
-        if call.ended.is_none() {
-            clients::append_pending(&mut row, call, run.scene.now);
-            row.add(StyleRole::Text, run.session.rename(&format!(": {}", call.op)));
+fn store_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, store: &[(u64, u64)]) -> Row<'a> {
+    let text = store
+        .iter()
+        .take(STORE_ENTRIES_MAX)
+        .map(|(key, value)| format!("k{key}={}", run.session.names().value(*value)))
+        .join(" ");
+    name_value_row(options, "store", StyleRole::Text, text)
+}
+
+fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, client: Address) -> Vec<Row<'a>> {
+    let mut rows = vec![heading(options, "requests, newest first")];
+    for request in &clients::recent_requests(run, client) {
+        let (_, serial) = request.call;
+        let mut row = Row::new(options.theme).say(StyleRole::Muted, format!(" #{serial:<6}"));
+        if request.ended.is_none() {
+            clients::append_pending(&mut row, request, run.scene.now);
+            row.add(StyleRole::Text, run.session.rename(&format!(": {}", request.op)));
         } else {
-            clients::append_outcome(&mut row, call, run);
+            clients::append_outcome(&mut row, request, run);
         }
-        lines.push(row);
+        rows.push(row);
     }
-    lines
+    rows
 }
 
+/// Describes a link: its faults, its messages in flight, and those that it dropped recently.
 fn link_rows<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     from: Address,
     to: Address,
 ) -> Vec<Row<'a>> {
-    let mut lines = Vec::new();
-    let held = run.scene.links.iter().filter(|link| (link.from, link.to) == (from, to));
-    for link in held {
-        let (glyph, what) = if link.cut { ('⊘', "blocked") } else { ('≈', "degraded") };
-        let known = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
-        let spec = known.map_or_else(String::new, |(fault, _)| format!(", {}", fault.spec));
-        lines.push(name_value_row(
-            options,
-            "fault",
-            StyleRole::Active,
-            format!("{} {glyph} {what}{spec}", link.fault),
-        ));
+    let mut rows = Vec::new();
+    for link in run.scene.links.iter().filter(|link| link.from == from && link.to == to) {
+        let effect = if link.cut { "⊘ blocked" } else { "≈ degraded" };
+        let fault = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
+        let spec = fault.map_or_else(String::new, |(fault, _)| format!(", {}", fault.spec));
+        let text = format!("{} {effect}{spec}", link.fault);
+        rows.push(name_value_row(options, "fault", StyleRole::Active, text));
     }
-    if lines.is_empty() {
-        lines.push(name_value_row(options, "fault", StyleRole::Text, "none"));
+    if rows.is_empty() {
+        rows.push(name_value_row(options, "fault", StyleRole::Text, "none"));
     }
-    let flights = run.scene.flights.iter();
-    for flight in flights.filter(|flight| (flight.from, flight.to) == (from, to)).take(32) {
-        let left = event_glyphs::span(flight.due.since(run.scene.now));
-        let text = format!("{} {}, arrives in {left}", flight.detail.kind.glyph, flight.detail);
-        lines.push(name_value_row(options, "in flight", StyleRole::Message, text));
+
+    let flights = run.scene.flights.iter().filter(|flight| flight.from == from && flight.to == to);
+    for flight in flights.take(IN_FLIGHT_MAX) {
+        let remaining = event_glyphs::span(flight.due.since(run.scene.now));
+        let text =
+            format!("{} {}, arrives in {remaining}", flight.detail.kind.glyph, flight.detail);
+        rows.push(name_value_row(options, "in flight", StyleRole::Message, text));
     }
-    let newest = run.session.newest_records().take(super::RECORDS_READ_MAX);
-    let lost = newest.filter_map(|record| match record.what {
-        EventKind::Withheld { from: sender, detail, why }
-            if sender == from && record.who == Some(to) =>
-        {
-            Some((record.at, detail, why))
+
+    rows.extend(dropped_rows(run, options, from, to));
+    rows
+}
+
+fn dropped_rows<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+    from: Address,
+    to: Address,
+) -> Vec<Row<'a>> {
+    let mut rows = Vec::new();
+    for record in run.session.newest_records().take(RECORDS_READ_MAX) {
+        let EventKind::Withheld { from: sender, detail, why } = record.what else { continue };
+        if sender != from || record.who != Some(to) {
+            continue;
         }
-        _ => None,
-    });
-    for (at, detail, why) in lost.take(8) {
-        let ago = event_glyphs::ago(run.scene.now, at);
-        let text = format!(
-            "✗ {} {ago}: {}",
-            message_label::name_without_value(&detail, None),
-            event_glyphs::withheld(why)
-        );
-        lines.push(name_value_row(options, "dropped", StyleRole::Lost, text));
+
+        let name = message_label::name_without_value(&detail, None);
+        let ago = event_glyphs::ago(run.scene.now, record.at);
+        let text = format!("✗ {name} {ago}: {}", event_glyphs::withheld(why));
+        rows.push(name_value_row(options, "dropped", StyleRole::Lost, text));
+        if rows.len() == DROPPED_MAX {
+            break;
+        }
+    }
+    rows
+}
+
+/// Describes a record and its causes, including missing messages. Clicking a cause selects it.
+fn record_lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -> Vec<Line<'a>> {
+    let Some(record) = run.session.record(id) else {
+        let row =
+            Row::new(options.theme).say(StyleRole::Muted, " in the future, or no longer recorded");
+        return vec![Line::plain(row)];
+    };
+
+    let (glyph, style) = event_glyphs::mark(record);
+    let description = run.session.rename(&event_glyphs::describe(record, run.words()));
+    let time = format!("{}, {}", record.at, event_glyphs::ago(run.scene.now, record.at));
+    let mut lines = vec![
+        Line::plain(name_value_row(options, "event", style, format!("{glyph} {description}"))),
+        Line::plain(name_value_row(options, "time", StyleRole::Text, time)),
+    ];
+
+    for cause in &record.because {
+        lines.push(cause_line(run, options, *cause));
+    }
+    if record.because.is_empty() {
+        let row = name_value_row(options, "caused by", StyleRole::Muted, "no earlier event");
+        lines.push(Line::plain(row));
+    }
+
+    // List the violations that this record raised and that have not cleared since.
+    for finding in run.standing {
+        // Skip a gray failure or false alarm whose node is in fact crashed, paused or partitioned.
+        if finding.event == id && !outage_or_gray_failure::is_plain_outage(run.session, finding) {
+            lines.push(Line::plain(violation_row(run, options, finding)));
+        }
     }
     lines
 }
 
-/// Describes a record and its causes, including missing messages. Clicking a cause selects it.
-fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -> Lines<'a> {
-    let Some(record) = run.session.record(id) else {
-        let row =
-            Row::new(options.theme).say(StyleRole::Muted, " in the future, or no longer recorded");
-        return vec![(row, Selection::Nothing)];
+fn cause_line<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, cause: CausalParent) -> Line<'a> {
+    let name = match cause {
+        CausalParent::Of(_) => "caused by",
+        CausalParent::LackOf(_) => "missing",
     };
-    let (glyph, style) = event_glyphs::mark(record);
-    let named = run.words();
-    let when = format!("{}, {}", record.at, event_glyphs::ago(run.scene.now, record.at));
-    let mut lines = vec![
-        (
-            name_value_row(
-                options,
-                "event",
-                style,
-                format!("{glyph} {}", run.session.rename(&event_glyphs::describe(record, named))),
-            ),
-            Selection::Nothing,
-        ),
-        (name_value_row(options, "time", StyleRole::Text, when), Selection::Nothing),
-    ];
-    for cause in &record.because {
-        let name = match cause {
-            CausalParent::Of(_) => "caused by",
-            CausalParent::LackOf(_) => "missing",
-        };
-        let known = run.session.record(cause.id());
-        let text = known.map_or_else(
-            || "no longer recorded".to_owned(),
-            |cause| run.session.rename(&event_glyphs::describe(cause, named)),
-        );
-        let row = name_value_row(options, name, StyleRole::Text, format!("{} ", cause.id()))
-            .say(StyleRole::Text, text);
-        lines.push((row, Selection::Record(cause.id())));
-    }
-    if record.because.is_empty() {
-        lines.push((
-            name_value_row(options, "caused by", StyleRole::Muted, "no earlier event"),
-            Selection::Nothing,
-        ));
-    }
-    let found = run.standing.iter().filter(|finding| finding.event == id);
-    for finding in
-        found.filter(|finding| !outage_or_gray_failure::is_plain_outage(run.session, finding))
-    {
-        let (glyph, style) = severity_glyph(finding.grade);
-        let text = format!(
-            "{glyph} {}: {}",
-            display_names::for_property(finding.property).violation,
-            run.session.rename(&finding.text)
-        );
-        lines.push((name_value_row(options, "violation", style, text), Selection::Nothing));
-    }
-    lines
+    let description = match run.session.record(cause.id()) {
+        Some(record) => run.session.rename(&event_glyphs::describe(record, run.words())),
+        None => "no longer recorded".to_owned(),
+    };
+    let row = name_value_row(options, name, StyleRole::Text, format!("{} ", cause.id()))
+        .say(StyleRole::Text, description);
+    Line { row, target: Selection::Record(cause.id()) }
+}
+
+fn violation_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, finding: &Finding) -> Row<'a> {
+    let (glyph, style) = severity_glyph(finding.grade);
+    let violation = display_names::for_property(finding.property).violation;
+    let text = format!("{glyph} {violation}: {}", run.session.rename(&finding.text));
+    name_value_row(options, "violation", style, text)
 }
 
 /// Builds the rows shown when nothing is selected: the result of each property check so far, and
 /// each on/off setting.
-fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec<Row<'a>> {
+fn check_and_setting_rows<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+    size: Size,
+) -> Vec<Row<'a>> {
     let mut verdicts = run.session.verdicts();
     verdicts.retain(|verdict| !is_only_outages(run.session, verdict));
-    verdicts.order_by_key(|verdict| verdict.state == State::Held);
-    let mut lines = Vec::new();
-    for verdict in &verdicts {
-        let (glyph, style) = severity_glyph(verdict.grade);
-        let times = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
-        let first = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));
-        let room = usize::from(size.width).saturating_sub(VERDICT_COLUMN);
-        let fit = |head: String| first_fit([format!("{head}{times}{first}"), head + &times], room);
-        // A check of severity `Deviation` looks for an anomaly instead of checking a guarantee.
-        // Report it as "seen" or "not seen", since "held" would make no sense.
-        let (style, text) = match (verdict.state, verdict.grade) {
-            (State::Held, Severity::Deviation) => (StyleRole::Muted, "– not seen".to_owned()),
-            (State::Held, _) => (StyleRole::Healthy, "✓ held".to_owned()),
-            (_, Severity::Deviation) => (style, fit(format!("{glyph} seen"))),
-            (state, _) => (style, fit(format!("{glyph} {}", state.word()))),
-        };
-        let names = display_names::for_property(verdict.property);
-        let is_error = verdict.grade == Severity::Deviation;
-        let name = if is_error { names.violation } else { names.guarantee };
-        lines.push(verdict_row(options, name, style, text));
+    // Sort the properties that hold to the end, so that violations come first.
+    verdicts.sort_by_key(|verdict| verdict.state == State::Held);
+
+    let mut rows: Vec<Row<'a>> =
+        verdicts.iter().map(|verdict| check_row(options, verdict, size)).collect();
+    for (switch, is_on) in &run.scene.switches {
+        let text = if *is_on { "on" } else { "off" };
+        let name = mechanisms::setting_title(switch);
+        rows.push(verdict_row(options, &name, StyleRole::Muted, text.to_owned()));
     }
-    for (switch, on) in &run.scene.switches {
-        let text = if *on { "on" } else { "off" };
-        lines.push(verdict_row(
-            options,
-            &mechanisms::setting_title(switch),
-            StyleRole::Muted,
-            text.to_owned(),
-        ));
-    }
-    lines
+    rows
 }
 
-/// Returns whether a check was violated only by nodes that were crashed, paused or partitioned.
+fn check_row<'a>(options: &ViewOptions<'a>, verdict: &Verdict, size: Size) -> Row<'a> {
+    // A check of severity `Deviation` looks for an anomaly instead of checking a guarantee. Report
+    // it as "seen" or "not seen", since "held" would make no sense.
+    let is_anomaly = verdict.grade == Severity::Deviation;
+    let names = display_names::for_property(verdict.property);
+    let name = if is_anomaly { names.violation } else { names.guarantee };
+
+    if verdict.state == State::Held {
+        return if is_anomaly {
+            verdict_row(options, name, StyleRole::Muted, "– not seen".to_owned())
+        } else {
+            verdict_row(options, name, StyleRole::Healthy, "✓ held".to_owned())
+        };
+    }
+
+    let (glyph, style) = severity_glyph(verdict.grade);
+    let state = if is_anomaly { "seen" } else { verdict.state.word() };
+    let count = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
+    let time = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));
+    let wordings = [format!("{glyph} {state}{count}{time}"), format!("{glyph} {state}{count}")];
+    let width = usize::from(size.width).saturating_sub(VERDICT_COLUMN);
+    verdict_row(options, name, style, first_fit(wordings, width))
+}
+
+/// Returns whether all of a check's violations are gray failures or false alarms that
+/// `was_plain_outage` discounts, as at a crashed, paused or partitioned node. Reporting such a
+/// check as violated would mislead.
 fn is_only_outages(session: &Session, verdict: &Verdict) -> bool {
-    let raised = session.signals().filter_map(Signal::raised);
-    let mut raised = raised.filter(|found| found.property == verdict.property);
-    verdict.state == State::Violated
-        && raised.all(|found| {
-            outage_or_gray_failure::was_plain_outage(
-                session,
-                found.property,
-                found.subject,
-                found.at,
-            )
+    if verdict.state != State::Violated {
+        return false;
+    }
+    session
+        .signals()
+        .filter_map(Signal::raised)
+        .filter(|finding| finding.property == verdict.property)
+        .all(|finding| {
+            let Finding { property, subject, at, .. } = *finding;
+            outage_or_gray_failure::was_plain_outage(session, property, subject, at)
         })
 }
 
@@ -476,4 +562,24 @@ fn verdict_row<'a>(
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(VERDICT_COLUMN);
     row.say(style, text)
+}
+
+fn heading<'a>(options: &ViewOptions<'a>, text: &'static str) -> Row<'a> {
+    Row::new(options.theme).say(StyleRole::Title, " ").say(StyleRole::Title, text)
+}
+
+const fn status_style(status: FaultStatus) -> StyleRole {
+    match status {
+        FaultStatus::Dormant => StyleRole::Dormant,
+        FaultStatus::Active => StyleRole::Active,
+        FaultStatus::Healed => StyleRole::Healed,
+    }
+}
+
+const fn severity_glyph(severity: Severity) -> (char, StyleRole) {
+    match severity {
+        Severity::Deviation | Severity::Breach => ('◆', StyleRole::Error),
+        Severity::Failure => ('✗', StyleRole::Failure),
+        Severity::Stall => ('‖', StyleRole::Failure),
+    }
 }

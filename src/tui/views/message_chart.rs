@@ -1,63 +1,45 @@
-//! Reads exchanges into a sequence diagram, for manual mode and explanations.
+//! Builds a sequence diagram from a given list of exchanges. It serves manual mode, in which the
+//! user delivers each message, and the illustrations of explanations. The diagram that follows a
+//! running cluster is in `sequence_diagram`.
+//!
+//! An *exchange* (`DiagramEntry`) is a message at its arrival, or a local event such as a timeout
+//! or a crash. A *member* is a node or client that has a lifeline in the diagram.
+//!
+//! Call `Chart::choose_members`, then `Chart::new`, then `draw`. `new` turns each exchange into an
+//! `Entry`, which is a row and its timing. `Sequence::arrange` then orders the entries into rows,
+//! which need not correspond to the exchanges one to one.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::lifelines;
 use crate::lab::text::message_fields::ArrowLabel;
-use crate::lab::trace_queries::exchanges::{self, Exchange, What};
+use crate::lab::trace_queries::exchanges::{self, DiagramEntry, EntryKind, MessageRoute};
 use crate::lab::trace_queries::node_states::StateHistory;
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::sim::{Address, EventId};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::sequence::order::{Entry, Timing};
 use crate::tui::widgets::sequence::{
-    Drawing, Emphasis, End, Fate, Leg, Lifeline, Options, Row, Sequence, Shape, Spacing,
+    Delivery, Drawing, Emphasis, End, Leg, Lifeline, Options, Row, Sequence, Shape, Spacing,
 };
 use crate::tui::widgets::stage::Loss;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The least room for a lifeline, with its name.
-const PITCH_MIN: u16 = 7;
+/// Minimum width of a lifeline with its name.
+const LIFELINE_WIDTH_MIN: u16 = 7;
+/// The columns that a lifeline needs in addition to its name.
+const NAME_PADDING: usize = 3;
 
-pub(crate) const fn loss(place: DropPoint) -> Loss {
-    match place {
-        DropPoint::Sender => Loss::AtSender,
-        DropPoint::Link => Loss::OnTheWay,
-        DropPoint::Receiver => Loss::AtReceiver,
-    }
-}
-
-pub(crate) const fn timing(what: What) -> Timing {
-    match what {
-        What::Message(it) => Timing::Message { sent: it.sent.0, is_delayed: it.is_delayed },
-        What::Life(_) => Timing::Life,
-        What::Timeout => Timing::Timeout,
-        What::Leads | What::Other => Timing::Other,
-    }
-}
-
-/// Returns the shape of anything but a message.
-pub(crate) const fn note(what: What) -> Shape {
-    let (mark, ink) = match what {
-        What::Life(state) => lifelines::mark(state),
-        What::Timeout => (Some('◆'), StyleRole::Title),
-        What::Leads => (Some('★'), StyleRole::Leader),
-        What::Message(_) | What::Other => (None, StyleRole::Text),
-    };
-    Shape::Note(mark, ink)
-}
-
-pub(crate) fn labelled(row: Row, label: ArrowLabel) -> Row {
-    Row { text: label.text, details: label.details, compact: Some(label.compact), ..row }
-}
-
+/// A sequence diagram that remembers which exchanges each of its rows shows.
 pub(crate) struct Chart {
+    /// The node or client of each lifeline.
     pub members: Vec<Address>,
     pub sequence: Sequence,
     /// The indices of the exchanges that each row shows.
@@ -66,52 +48,64 @@ pub(crate) struct Chart {
 
 impl Chart {
     /// Gives a lifeline to as many of `wanted` as fit in `width`, with the clients on the left.
-    pub fn members(
+    pub fn choose_members(
         wanted: impl Iterator<Item = Address>,
         width: u16,
         theme: &Theme,
     ) -> Vec<Address> {
-        let (mut seen, mut pitch) = (BTreeSet::new(), usize::from(PITCH_MIN));
-        let first = wanted.filter(|it| seen.insert(*it)).zip(1..).map_while(|(who, count)| {
-            pitch = pitch.max(theme.tell(who.to_string()).width() + 3);
-            (count * pitch <= width.into()).then_some(who)
-        });
-        let mut members: Vec<_> = first.collect();
-        members.sort_unstable_by_key(|it| (it.is_node(), *it));
+        let mut members = Vec::new();
+        let mut lifeline_width = usize::from(LIFELINE_WIDTH_MIN);
+        for member in wanted {
+            if members.contains(&member) {
+                continue;
+            }
+            // Allow every lifeline as much width as the longest display name needs.
+            let name_width = theme.tell(member.to_string()).width();
+            lifeline_width = lifeline_width.max(name_width + NAME_PADDING);
+            if (members.len() + 1) * lifeline_width > usize::from(width) {
+                break;
+            }
+            members.push(member);
+        }
+        members.sort_unstable_by_key(|member| (member.is_node(), *member));
         members
     }
 
+    /// Builds the diagram. `lifeline_of` gives each member's heading, and `style_of` the look of
+    /// the exchange at each index.
     pub fn new(
         members: Vec<Address>,
-        exchanges: &[Exchange],
-        lifeline: impl Fn(Address) -> Lifeline,
-        look: impl Fn(usize) -> (Emphasis, Spacing),
+        exchanges: &[DiagramEntry],
+        lifeline_of: impl Fn(Address) -> Lifeline,
+        style_of: impl Fn(usize) -> (Emphasis, Spacing),
     ) -> Chart {
-        let entry = |(index, it): (usize, &Exchange)| {
-            let Entry { mut row, timing } = entry(&members, it);
-            (row.emphasis, row.spacing) = look(index);
-            Entry { row, timing }
-        };
-        let entries: Vec<Entry> = exchanges.iter().enumerate().map(entry).collect();
-        let heading = |(index, who): (usize, &Address)| {
-            let is_client = |it: &Address| matches!(it, Address::Client(_));
-            let is_near_next = is_client(who) && members.get(index + 1).is_some_and(is_client);
-            Lifeline { is_near_next, ..lifeline(*who) }
-        };
-        let lifelines = members.iter().enumerate().map(heading).collect();
-        let words: BTreeSet<&str> =
-            exchanges.iter().flat_map(|it| &it.label.lettered).copied().collect();
-        let legend: Vec<String> =
-            words.iter().map(|word| format!("{} = {word}", &word[..1])).collect();
-        let mut sequence = Sequence { lifelines, legend: legend.join(", "), ..Sequence::default() };
+        let mut entries = Vec::with_capacity(exchanges.len());
+        for (index, exchange) in exchanges.iter().enumerate() {
+            let Entry { row, timing } = entry(&members, exchange);
+            let (emphasis, spacing) = style_of(index);
+            entries.push(Entry { row: Row { emphasis, spacing, ..row }, timing });
+        }
+
+        let mut lifelines = Vec::with_capacity(members.len());
+        for (index, &member) in members.iter().enumerate() {
+            // Clients exchange no messages with each other, so their lifelines can be close.
+            let is_near_next =
+                matches!(members[index..], [Address::Client(_), Address::Client(_), ..]);
+            lifelines.push(Lifeline { is_near_next, ..lifeline_of(member) });
+        }
+
+        let mut sequence = Sequence { lifelines, legend: legend(exchanges), ..Sequence::default() };
         let sources = if members.is_empty() { Vec::new() } else { sequence.arrange(&entries) };
         Chart { members, sequence, sources }
     }
 
+    /// Returns the index of the first row that shows the exchange at an index.
     pub fn row_of(&self, exchange: usize) -> Option<usize> {
-        self.sources.iter().position(|it| it.contains(&exchange))
+        self.sources.iter().position(|exchanges| exchanges.contains(&exchange))
     }
 
+    /// Draws the diagram. Where `history` says that a member is in a lasting state, such as crashed
+    /// or leader, a bar replaces its lifeline.
     pub fn draw(
         &self,
         history: &StateHistory,
@@ -126,45 +120,110 @@ impl Chart {
     }
 }
 
-/// An exchange whose ends do not both have a lifeline is told in words.
-fn entry(members: &[Address], it: &Exchange) -> Entry {
-    let index = |who: Address| members.iter().position(|it| *it == who);
-    let row = |from, shape, text| Row::new(it.at.0, from, shape, text);
-    let Some(passage) = it.passage() else {
-        let row = match index(it.who) {
-            // A timer called `heartbeat` would be taken for the message.
-            Some(from) if it.what == What::Timeout && !it.label.text.contains("time") => {
-                row(from, note(it.what), format!("{} timer", it.label.text))
-            }
-            Some(from) => row(from, note(it.what), it.label.text.clone()),
-            None => row(0, note(What::Other), format!("{}: {}", it.who, it.label.text)),
-        };
-        return Entry { row, timing: index(it.who).map_or(Timing::Other, |_| timing(it.what)) };
-    };
-    let fate = match passage.end {
-        exchanges::End::Delivered => Fate::Arrives,
-        exchanges::End::Lost(place) => Fate::Dies(loss(place)),
-        exchanges::End::InFlight => Fate::InFlight,
-        exchanges::End::Held => Fate::Held,
-    };
-    match (index(it.who), index(passage.to)) {
-        (Some(from), Some(to)) if from != to => {
-            let arrow = Shape::Arrow(vec![End { to, fate, leg: Leg::Whole }]);
-            let row = labelled(row(from, arrow, String::new()), it.label.clone());
-            Entry { row, timing: timing(it.what) }
-        }
-        (from, to) => {
-            let state = match fate {
-                Fate::Arrives => "",
-                Fate::Dies(_) => ", lost",
-                Fate::InFlight => ", in flight",
-                Fate::Held => ", held",
-            };
-            let text = format!("{} {} → {}{state}", it.label.text, it.who, passage.to);
-            Entry {
-                row: row(from.or(to).unwrap_or(0), note(What::Other), text),
-                timing: Timing::Other,
-            }
-        }
+/// Explains the letters that abbreviate words in the labels: `b = ballot, t = term`.
+fn legend(exchanges: &[DiagramEntry]) -> String {
+    let words: BTreeSet<&str> =
+        exchanges.iter().flat_map(|exchange| &exchange.label.abbreviated_words).copied().collect();
+    words.iter().map(|word| format!("{} = {word}", &word[..1])).join(", ")
+}
+
+fn entry(members: &[Address], exchange: &DiagramEntry) -> Entry {
+    match exchange.kind {
+        EntryKind::Message(message) => message_entry(members, exchange, message),
+        _ => local_event_entry(members, exchange),
     }
+}
+
+/// Returns an arrow if the message connects two lifelines, and otherwise describes it in words.
+fn message_entry(members: &[Address], exchange: &DiagramEntry, message: MessageRoute) -> Entry {
+    let sender = exchange.source;
+    let from = lifeline_index(members, sender);
+    let to = lifeline_index(members, message.to);
+    let (outcome, suffix) = match message.end {
+        exchanges::End::Delivered => (Delivery::Delivered, ""),
+        exchanges::End::Lost(point) => (Delivery::Lost(loss(point)), ", lost"),
+        exchanges::End::InFlight => (Delivery::InFlight, ", in flight"),
+        exchanges::End::Held => (Delivery::Held, ", held"),
+    };
+
+    if let Some(from) = from
+        && let Some(to) = to
+        && from != to
+    {
+        let arrow = Shape::Arrow(vec![End { to, fate: outcome, leg: Leg::Whole }]);
+        let row = Row::new(exchange.record.0, from, arrow, String::new());
+        return Entry {
+            row: with_label(row, exchange.label.clone()),
+            timing: timing(exchange.kind),
+        };
+    }
+    // A node sent the message to itself, or one end has no lifeline. Put the text beside the end
+    // that has one, or else beside the first lifeline.
+    let text = format!("{} {sender} → {}{suffix}", exchange.label.text, message.to);
+    text_entry(exchange, from.or(to).unwrap_or(0), text)
+}
+
+/// Returns a mark on the node's lifeline. If it has no lifeline, describes the event in words.
+fn local_event_entry(members: &[Address], exchange: &DiagramEntry) -> Entry {
+    let DiagramEntry { record: at, source: node, kind, label } = exchange;
+    let Some(lifeline) = lifeline_index(members, *node) else {
+        return text_entry(exchange, 0, format!("{node}: {}", label.text));
+    };
+
+    let mut text = label.text.clone();
+    // Append "timer" unless the name already says so. Otherwise the expiry of a timer called
+    // `heartbeat` would be mistaken for a heartbeat message.
+    if *kind == EntryKind::Timeout && !text.contains("time") {
+        text.push_str(" timer");
+    }
+    Entry { row: Row::new(at.0, lifeline, local_event_shape(*kind), text), timing: timing(*kind) }
+}
+
+/// Returns an entry that has only text, beside the lifeline with the given index.
+fn text_entry(exchange: &DiagramEntry, lifeline: usize, text: String) -> Entry {
+    Entry {
+        row: Row::new(exchange.record.0, lifeline, local_event_shape(EntryKind::Other), text),
+        timing: Timing::Other,
+    }
+}
+
+fn lifeline_index(members: &[Address], address: Address) -> Option<usize> {
+    members.iter().position(|member| *member == address)
+}
+
+/// Converts the point at which a message was dropped to the type that the widgets draw.
+pub(crate) const fn loss(point: DropPoint) -> Loss {
+    match point {
+        DropPoint::Sender => Loss::AtSender,
+        DropPoint::Link => Loss::OnTheWay,
+        DropPoint::Receiver => Loss::AtReceiver,
+    }
+}
+
+/// Returns what `Sequence::arrange` needs to know of an exchange to find the late messages.
+pub(crate) const fn timing(kind: EntryKind) -> Timing {
+    match kind {
+        EntryKind::Message(message) => {
+            Timing::Message { sent: message.sent.0, is_delayed: message.is_delayed }
+        }
+        EntryKind::ProcessState(_) => Timing::StateChange,
+        EntryKind::Timeout => Timing::Timeout,
+        EntryKind::Elected | EntryKind::Other => Timing::Other,
+    }
+}
+
+/// Returns the mark that a local event puts on its lifeline.
+pub(crate) const fn local_event_shape(kind: EntryKind) -> Shape {
+    let (mark, style) = match kind {
+        EntryKind::ProcessState(state) => lifelines::mark(state),
+        EntryKind::Timeout => (Some('◆'), StyleRole::Title),
+        EntryKind::Elected => (Some('★'), StyleRole::Leader),
+        EntryKind::Message(_) | EntryKind::Other => (None, StyleRole::Text),
+    };
+    Shape::Note(mark, style)
+}
+
+/// Puts a label on the arrow in `row`.
+pub(crate) fn with_label(row: Row, label: ArrowLabel) -> Row {
+    Row { text: label.text, details: label.details, compact: Some(label.compact), ..row }
 }

@@ -1,4 +1,8 @@
 //! The list of messages in flight and recently dropped messages, one per row.
+//!
+//! Each row draws the link from the sender to the receiver, followed by the message's name. A
+//! dropped message has a cross in the middle of its link. A message in flight is a glyph that moves
+//! along the link as simulated time passes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -7,10 +11,11 @@ use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::{RECORDS_READ_MAX, is_selected};
 use crate::english;
 use crate::lab::text::message_label;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, DropReason, EventId, EventKind, Flight, MessageClass, MessageSummary, Span,
+    Address, DropReason, EventId, EventKind, Flight, Instant, MessageClass, MessageSummary, Span,
 };
+use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
@@ -22,6 +27,8 @@ const LOSS_DISPLAY_TIME: Span = Span::millis(400);
 const MERGE_ABOVE_NODES: usize = 12;
 /// Maximum number of rows of dropped messages collected per frame, after merging duplicates.
 const LOSSES_MAX: usize = 64;
+/// The columns that the sender and the receiver take, with their spaces, beside the line.
+const ENDPOINTS_WIDTH: usize = 11;
 /// Minimum length, in cells, of the line drawn from a message's sender to its receiver.
 const ARROW_LENGTH_MIN: usize = 5;
 /// Maximum length, in cells, of the line drawn from a message's sender to its receiver.
@@ -39,6 +46,13 @@ struct Loss {
     count: usize,
 }
 
+/// Messages in flight that share a row.
+struct FlightGroup<'a> {
+    /// The message that the row shows.
+    first: &'a Flight,
+    count: usize,
+}
+
 /// Draws the recently dropped messages, followed by those in flight.
 pub(crate) fn draw(
     run: &RunView<'_>,
@@ -50,38 +64,47 @@ pub(crate) fn draw(
     if area.is_empty() {
         return;
     }
+
+    // Dropped messages get at most half of the rows.
     let losses = recent_losses(run);
+    let loss_rows = area.height.div_ceil(2).min(losses.len() as u16);
+    let (loss_area, flight_area) = split_top(area, loss_rows);
+    for (loss, row_area) in losses.iter().zip(rows(loss_area)) {
+        loss_row(loss, options, usize::from(area.width)).draw(row_area, buf);
+        let link = Selection::Link(loss.from, loss.to);
+        register_row(options, link, loss.newest, row_area, buf, hits);
+    }
+    draw_flights(run, options, flight_area, buf, hits);
+}
+
+/// Draws the messages in flight. If they do not all fit, the last row counts the others.
+fn draw_flights(
+    run: &RunView<'_>,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let groups = flight_groups(run);
     let height = usize::from(area.height);
-    let mut places = rows(area);
-    for loss in losses.iter().take(height.div_ceil(2)) {
-        let Some(place) = places.next() else { return };
-        loss_row(loss, options, usize::from(area.width)).draw(place, buf);
-        register_row(options, Selection::Link(loss.from, loss.to), loss.newest, place, buf, hits);
+    let shown_count = if groups.len() > height { height.saturating_sub(1) } else { groups.len() };
+    let (shown, hidden) = groups.split_at(shown_count);
+
+    for (group, row_area) in shown.iter().zip(rows(area)) {
+        flight_row(group, run, options, usize::from(area.width)).draw(row_area, buf);
+        let link = Selection::Link(group.first.from, group.first.to);
+        register_row(options, link, group.first.sent, row_area, buf, hits);
     }
-    let wires = flight_rows(run);
-    let left: Vec<Rect> = places.collect();
-    let fits = if wires.len() > left.len() { left.len().saturating_sub(1) } else { wires.len() };
-    for ((flight, number), place) in wires.iter().take(fits).zip(&left) {
-        let width = usize::from(area.width);
-        flight_row(flight, *number, run, options, width).draw(*place, buf);
-        register_row(
-            options,
-            Selection::Link(flight.from, flight.to),
-            flight.sent,
-            *place,
-            buf,
-            hits,
-        );
-    }
-    let hidden: usize = wires.iter().skip(fits).map(|(_, number)| number).sum();
-    if let Some(last) = left.get(fits).filter(|_| hidden > 0 || wires.is_empty()) {
-        let text = match (hidden, fits) {
-            (0, _) => "no messages in flight".to_owned(),
-            (hidden, 0) => format!("{} in flight", english::count(hidden, "message")),
-            (hidden, _) => format!("and {hidden} more in flight"),
-        };
-        Row::new(options.theme).say(StyleRole::Muted, text).draw(*last, buf);
-    }
+
+    let Some(summary_area) = rows(area).nth(shown_count) else { return };
+    let hidden_messages: usize = hidden.iter().map(|group| group.count).sum();
+    let summary = match (shown_count, hidden_messages) {
+        (0, 0) => "no messages in flight".to_owned(),
+        (0, _) => format!("{} in flight", english::count(hidden_messages, "message")),
+        (_, 0) => return,
+        _ => format!("and {hidden_messages} more in flight"),
+    };
+    Row::new(options.theme).say(StyleRole::Muted, summary).draw(summary_area, buf);
 }
 
 /// Highlights a row if it is selected, and makes it clickable.
@@ -99,28 +122,31 @@ fn register_row(
     hits.push(Hit { area, pane: Pane::Grid, target: link });
 }
 
-/// Returns one entry per row of the in-flight list, as (message, number of messages merged into
-/// that row).
+/// Groups the messages in flight into rows.
 ///
 /// Control messages come first, and each class is ordered by arrival time. In a large cluster, a
 /// broadcast takes one row.
-fn flight_rows<'a>(run: &RunView<'a>) -> Vec<(&'a Flight, usize)> {
-    let flights = &run.scene.flights;
-    let many = run.scene.nodes.len() > MERGE_ABOVE_NODES;
-    let mut wires: Vec<(&Flight, usize)> = Vec::new();
-    let mut senders: SmallMap<(Address, char), usize> = SmallMap::new();
-    for flight in flights {
-        let place = *senders.entry((flight.from, flight.detail.kind.glyph)).or_insert(wires.len());
-        match wires.get_mut(place).filter(|_| many) {
-            Some((_, number)) => *number += 1,
-            None => wires.push((flight, 1)),
+fn flight_groups<'a>(run: &RunView<'a>) -> Vec<FlightGroup<'a>> {
+    let merges_broadcasts = run.scene.nodes.len() > MERGE_ABOVE_NODES;
+    let mut groups: Vec<FlightGroup<'a>> = Vec::new();
+    // The index in `groups` of the first message with each sender and glyph.
+    // The glyph identifies the kind of message.
+    let mut first_indices: SmallMap<(Address, char), usize> = SmallMap::new();
+    for flight in &run.scene.flights {
+        let key = (flight.from, flight.detail.kind.glyph);
+        let index = *first_indices.entry(key).or_insert(groups.len());
+        let has_earlier_group = index < groups.len();
+        if merges_broadcasts && has_earlier_group {
+            groups[index].count += 1;
+        } else {
+            groups.push(FlightGroup { first: flight, count: 1 });
         }
     }
-    wires.order_by_key(|(flight, _)| weight(flight.detail.kind.nature));
-    wires
+    groups.sort_by_key(|group| list_order(group.first.detail.kind.nature));
+    groups
 }
 
-const fn weight(class: MessageClass) -> u8 {
+const fn list_order(class: MessageClass) -> u8 {
     match class {
         MessageClass::Control => 0,
         MessageClass::Request => 1,
@@ -137,19 +163,18 @@ fn recent_losses(run: &RunView<'_>) -> Vec<Loss> {
     for record in newest.take_while(|record| now.since(record.at) <= LOSS_DISPLAY_TIME) {
         let EventKind::Withheld { from, detail, why } = record.what else { continue };
         let Some(to) = record.who else { continue };
-        let same = |loss: &&mut Loss| {
+        let same_loss = losses.iter_mut().find(|loss| {
             loss.from == from
                 && loss.to == to
                 && loss.detail.kind == detail.kind
                 && loss.reason == why
-        };
-        let room = losses.len() < LOSSES_MAX;
-        match losses.iter_mut().find(same) {
-            Some(loss) => loss.count += 1,
-            None if room => {
-                losses.push(Loss { from, to, detail, reason: why, newest: record.id, count: 1 });
-            }
-            None => break,
+        });
+        if let Some(loss) = same_loss {
+            loss.count += 1;
+        } else if losses.len() < LOSSES_MAX {
+            losses.push(Loss { from, to, detail, reason: why, newest: record.id, count: 1 });
+        } else {
+            break;
         }
     }
     losses
@@ -160,58 +185,75 @@ fn arrow_length(width: usize) -> usize {
     (width / 6).clamp(ARROW_LENGTH_MIN, ARROW_LENGTH_MAX)
 }
 
+/// Builds a row such as `n1 ──╳── n2  heartbeat ×3 dropped`.
 fn loss_row<'a>(loss: &Loss, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
     let half = "─".repeat(arrow_length(width) / 2);
     let mut row = Row::new(options.theme)
         .say(StyleRole::Text, format!("{:>4} ", loss.from))
         .say(StyleRole::Lost, format!("{half}╳{half}"))
         .say(StyleRole::Text, format!(" {} ", loss.to));
-    row.tab(arrow_length(width) + 11);
+    row.tab(arrow_length(width) + ENDPOINTS_WIDTH);
+
     let times = if loss.count > 1 { format!(" ×{}", loss.count) } else { String::new() };
     let dropped =
         format!("{}{times} dropped", message_label::name_without_value(&loss.detail, None));
-    let forms = [
+    let wordings = [
         format!("{dropped}: {}", event_glyphs::withheld(loss.reason)),
         dropped,
         "dropped".to_owned(),
     ];
-    row.add(StyleRole::Lost, styled_row::first_fit(forms, width.saturating_sub(row.width())));
+    row.add(StyleRole::Lost, styled_row::first_fit(wordings, width.saturating_sub(row.width())));
     row
 }
 
+/// Builds a row with an arrow from the sender to the receiver, along which the message's glyph
+/// moves, and then the message's name and arrival time.
 fn flight_row<'a>(
-    flight: &Flight,
-    number: usize,
+    group: &FlightGroup<'_>,
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
-    let track = arrow_length(width) / 2 * 2 + 1;
-    let whole = flight.due.since(flight.sent_at).0.max(1);
-    let gone = run.scene.now.since(flight.sent_at).0.min(whole);
-    // Place the message's glyph on the line in proportion to how much of its flight time has
-    // passed. Flight times are far too short for the multiplication to saturate.
-    let slid = (gone.saturating_mul(track as u64 - 1) / whole) as usize;
-    let at = if options.reduced_motion { track / 2 } else { slid };
+    let flight = group.first;
+    // Round the length up to an odd number, so that the line has a middle cell and is as long as
+    // that of a dropped message.
+    let length = arrow_length(width) / 2 * 2 + 1;
+    let position = if options.reduced_motion {
+        length / 2
+    } else {
+        glyph_position(flight, run.scene.now, length)
+    };
     let mut row = Row::new(options.theme)
         .say(StyleRole::Text, format!("{:>4} ", flight.from))
-        .say(StyleRole::Muted, "─".repeat(at))
+        .say(StyleRole::Muted, "─".repeat(position))
         .say(StyleRole::Message, flight.detail.kind.glyph.to_string())
-        .say(StyleRole::Muted, format!("{}▸", "─".repeat(track - 1 - at)))
+        .say(StyleRole::Muted, format!("{}▸", "─".repeat(length - 1 - position)))
         .say(StyleRole::Text, format!(" {} ", flight.to));
-    row.tab(track + 12);
-    if number > 1 {
-        row.add(StyleRole::Text, format!("and {}: ", english::count(number - 1, "other")));
+    let arrowhead_width = 1;
+    row.tab(length + arrowhead_width + ENDPOINTS_WIDTH);
+
+    if group.count > 1 {
+        row.add(StyleRole::Text, format!("and {}: ", english::count(group.count - 1, "other")));
     }
-    let forms = [
+    let wordings = [
         run.session.rename(&event_glyphs::message(&flight.detail)),
         message_label::name_without_value(&flight.detail, None),
         String::new(),
     ];
-    row.add(StyleRole::Message, styled_row::first_fit(forms, width.saturating_sub(row.width())));
+    row.add(StyleRole::Message, styled_row::first_fit(wordings, width.saturating_sub(row.width())));
+
     let arrival = format!(", arrives in {}", event_glyphs::span(flight.due.since(run.scene.now)));
     if row.width() + arrival.len() <= width {
         row.add(StyleRole::Muted, arrival);
     }
     row
+}
+
+/// Places a message on a line of `length` cells, in proportion to how much of its flight time has
+/// passed.
+fn glyph_position(flight: &Flight, now: Instant, length: usize) -> usize {
+    let flight_time = flight.due.since(flight.sent_at).0.max(1);
+    let elapsed = now.since(flight.sent_at).0.min(flight_time);
+    // Flight times are far too short for the multiplication to saturate.
+    (elapsed.saturating_mul(length as u64 - 1) / flight_time) as usize
 }

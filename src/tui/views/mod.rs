@@ -1,9 +1,13 @@
-//! The panes of the lab, one view per module.
+//! The panes of the lab, which is the screen that shows a running simulation. There is one view per
+//! module, and this file has the helpers that several of them use.
 //!
-//! A view reads a `RunView` and draws it. It handles no input and never changes the run. Shared
-//! helpers are in `widgets`.
+//! A view reads a `RunView` and draws it. It handles no input and never changes the run. General
+//! drawing code is in `widgets`. `overview::details` puts the panes together, and adds those that
+//! the overview's widgets draw.
 //!
-//! `overview::details` puts the panes together, and adds those that the overview's widgets draw.
+//! The user can rewind a run, so the *playback position* may be earlier than the furthest time
+//! simulated. A *milestone* is a notable event, such as an election or a fault. A *finding* is a
+//! milestone at which an oracle (a checker of the run) reported an error or a failure.
 
 mod client_vs_monitor_health;
 pub mod clients;
@@ -22,7 +26,7 @@ pub mod view_inputs;
 use pane_layout::{FULL_HEIGHT, FULL_WIDTH};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use view_inputs::{RunView, Selection, View, ViewOptions};
+use view_inputs::{Pane, RunView, Selection, View, ViewOptions};
 
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
@@ -32,28 +36,30 @@ pub use crate::compat::moved::tui_views::*;
 use crate::english;
 use crate::lab::session::track_service_calls::Phase;
 use crate::lab::{Kind, Milestone, Session};
-use crate::sim::{CrashDurability, EventId, NodeSnapshot};
+use crate::sim::NodeSnapshot;
 
 /// Maximum number of trace records that a view reads per frame. Older ones are ignored.
 pub(super) const RECORDS_READ_MAX: usize = 6_000;
 /// Maximum number of milestones (notable events, such as elections and faults) that a view reads
 /// per frame.
 const MILESTONES_READ_MAX: usize = 20_000;
+/// The screen column at which the value starts in a "name value" row.
+const VALUE_COLUMN: usize = 15;
 
 /// Draws a notice that the terminal is too small, with the required size.
 pub fn too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (width, height) = (area.width, area.height);
-    let needs = format!("needs {FULL_WIDTH}x{FULL_HEIGHT}");
-    let mut text = format!("too small: {width}x{height}, {needs}");
-    let middle = Rect { y: area.y + height / 2, height: 1, ..area };
-    if text.len() > usize::from(width) {
-        text = needs;
+    let required = format!("needs {FULL_WIDTH}x{FULL_HEIGHT}");
+    let one_line = format!("too small: {}x{}, {required}", area.width, area.height);
+    let middle = Rect { y: area.y + area.height / 2, height: 1, ..area };
+    if one_line.len() <= usize::from(area.width) {
+        Row::new(theme).say(StyleRole::Accent, one_line).draw(middle, buf);
+    } else {
         if middle.y > area.y {
             let above = Rect { y: middle.y - 1, ..middle };
             Row::new(theme).say(StyleRole::Accent, "too small").draw(above, buf);
         }
+        Row::new(theme).say(StyleRole::Accent, required).draw(middle, buf);
     }
-    Row::new(theme).say(StyleRole::Accent, text).draw(middle, buf);
     theme.finish(area, buf);
 }
 
@@ -69,11 +75,13 @@ pub(super) fn draw_pane_border(
     if area.is_empty() {
         return area;
     }
-    let focused = options.focus == view.pane();
+
     let rule = "─".repeat(usize::from(area.width));
     Row::new(options.theme).say(StyleRole::Border, rule).draw(area, buf);
+
+    let has_focus = options.focus == view.pane();
     let (mark, style) =
-        if focused { (" ▸ ", StyleRole::Accent) } else { (" ", StyleRole::Title) };
+        if has_focus { (" ▸ ", StyleRole::Accent) } else { (" ", StyleRole::Title) };
     let title = Row::new(options.theme).say(style, mark).say(style, view.title()).say(style, " ");
     title.draw(Rect { x: area.x + 1, width: area.width - 1, ..area }, buf);
     if !note.is_empty() {
@@ -83,8 +91,8 @@ pub(super) fn draw_pane_border(
     Rect { y: area.y + 1, height: area.height - 1, ..area }
 }
 
-/// Iterates over the run's milestones (notable events) up to the playback position, newest first.
-/// Skips findings whose label would mislead.
+/// Iterates over the milestones up to the playback position, newest first. Skips findings whose
+/// label would mislead, such as a "gray failure" of a node that had in fact crashed.
 fn milestones_so_far(session: &Session) -> impl Iterator<Item = &Milestone> {
     let next = session.next_record();
     let newest_first = session.milestones().rev().take(MILESTONES_READ_MAX);
@@ -92,12 +100,14 @@ fn milestones_so_far(session: &Session) -> impl Iterator<Item = &Milestone> {
     so_far.filter(|milestone| !milestone.is_mislabelled(session))
 }
 
-/// Iterates over the errors and failures found up to the playback position, newest first, each with
-/// the id of the trace record that raised it.
-fn found_so_far(session: &Session) -> impl Iterator<Item = (EventId, &Milestone)> {
-    milestones_so_far(session)
-        .filter(|milestone| matches!(milestone.kind(), Kind::Error | Kind::Failure | Kind::Gray))
-        .map(|milestone| (milestone.record, milestone))
+/// Iterates over the errors and failures found up to the playback position, newest first.
+fn findings_so_far(session: &Session) -> impl Iterator<Item = &Milestone> {
+    milestones_so_far(session).filter(|milestone| is_finding(milestone))
+}
+
+/// Returns whether a milestone is an error or a failure that an oracle found.
+fn is_finding(milestone: &Milestone) -> bool {
+    matches!(milestone.kind(), Kind::Error | Kind::Failure | Kind::Gray)
 }
 
 /// Returns whether `target` is the selected event, node or link.
@@ -109,23 +119,24 @@ fn is_selected(options: &ViewOptions<'_>, target: Selection) -> bool {
     }
 }
 
-/// Names the protocol and the size of the cluster.
+/// Names the protocol and the size of the cluster: `Raft, 3 nodes`. For a graph of services, counts
+/// the services and the instances that are not on standby.
 pub(super) fn cluster_title(run: &RunView<'_>) -> String {
-    let (scenario, nodes) = (run.session.scenario(), run.scene.nodes.len());
+    let scenario = run.session.scenario();
+    let nodes = &run.scene.nodes;
     if let Some(services) = scenario.services() {
-        let is_wanted = |node: &&NodeSnapshot| phase(run, node) != Phase::Standby;
-        let instances = run.scene.nodes.iter().filter(is_wanted).count();
+        let instances = nodes.iter().filter(|node| phase(run, node) != Phase::Standby).count();
         return format!(
             "{}, {}",
             english::count(services, "service"),
             english::count(instances, "instance")
         );
     }
-    let name = english::capitalised(match run.session.custom_protocol() {
+    let protocol = english::capitalised(match run.session.custom_protocol() {
         Some(custom) => custom.name(),
         None => scenario.protocol.entry().display_name(),
     });
-    format!("{name}, {}", english::count(nodes, "node"))
+    format!("{protocol}, {}", english::count(nodes.len(), "node"))
 }
 
 /// Returns whether a node's process is running, starting or on standby.
@@ -133,8 +144,19 @@ pub(super) fn phase(run: &RunView<'_>, node: &NodeSnapshot) -> Phase {
     run.session.call_meter().map_or(Phase::Running, |meter| meter.instance(node.address).phase)
 }
 
-/// Returns whether to show a node's disk status. For a service instance, it is shown only if the
-/// disk is faulty.
-fn has_disk(run: &RunView<'_>, node: &NodeSnapshot) -> bool {
-    run.session.scenario().services().is_none() || node.mood != CrashDurability::Durable
+/// Returns how many rows a pane is scrolled. Only the pane with the focus scrolls.
+fn scroll_of(pane: Pane, options: &ViewOptions<'_>) -> usize {
+    if options.focus == pane { options.scroll } else { 0 }
+}
+
+/// Builds a row with a name, and a value that starts at `VALUE_COLUMN`.
+fn name_value_row<'a>(
+    options: &ViewOptions<'a>,
+    name: &str,
+    style: StyleRole,
+    value: impl Into<String>,
+) -> Row<'a> {
+    let mut row = Row::new(options.theme).say(StyleRole::Muted, format!(" {name}"));
+    row.tab(VALUE_COLUMN);
+    row.say(style, value.into())
 }

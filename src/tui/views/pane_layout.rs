@@ -1,8 +1,22 @@
 //! Pane layout for any terminal size.
 //!
-//! The first row is the title bar, and the panes share the rest.
+//! The first row is the title bar, and the panes share the rest. `Pane::Grid` shows the cluster.
+//! `Pane::Chain` is at the bottom and shows the *lanes*, a chart of the run over time.
+//!
+//! There are three layouts. The two smaller ones leave out the lanes if the screen is short.
+//!
+//! ```text
+//!   one column        two columns                  wide
+//! ┌───────────┐  ┌───────┬───────────┐  ┌───────────┬───────────┐
+//! │ cluster   │  │cluster│ inspector │  │           │ inspector │
+//! ├───────────┤  ├───────┴───────────┤  │ cluster   ├───────────┤
+//! │ events    │  │ events            │  │           │ events    │
+//! ├───────────┤  ├───────────────────┤  ├───────────┴───────────┤
+//! │ lanes     │  │ lanes             │  │ lanes                 │
+//! └───────────┘  └───────────────────┘  └───────────────────────┘
+//! ```
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Rect, Size};
 
 use super::view_inputs::Pane;
 
@@ -14,11 +28,19 @@ pub const HEIGHT_MIN: u16 = 10;
 pub(crate) const FULL_WIDTH: u16 = 80;
 pub(crate) const FULL_HEIGHT: u16 = 24;
 /// Minimum size for showing the cluster beside both the inspector and the events.
-const WIDE: (u16, u16) = (110, 30);
+const WIDE: Size = Size::new(110, 30);
 /// Minimum width for showing the cluster beside the inspector.
 const TWO_COLUMN_WIDTH: u16 = 76;
-/// The least height of the lanes, without a border.
+/// Minimum height of the lanes, without a border.
 const LANE_ROWS: u16 = 4;
+/// Maximum height of the lanes in the wide layout.
+const LANE_ROWS_MAX: u16 = 15;
+/// Minimum height of the events in the layouts with one or two columns.
+const EVENT_ROWS_MIN: u16 = 4;
+/// Minimum height below the title bar at which the one-column layout includes the lanes.
+const ONE_COLUMN_LANES_FROM: u16 = 12;
+/// Minimum height below the title bar at which the two-column layout includes the lanes.
+const TWO_COLUMN_LANES_FROM: u16 = 22;
 
 /// Returns whether an area is below the minimum usable size.
 pub fn too_small(area: Rect) -> bool {
@@ -30,21 +52,75 @@ pub fn title(area: Rect) -> Rect {
     Rect { height: area.height.min(1), ..area }
 }
 
-/// Returns the panes that fit in an area, with their positions. A pane that has no place of its own
-/// takes that of the events while it has the focus.
+/// Returns the panes that fit in an area, with their positions. A pane that the layout does not
+/// include replaces the events while it has the focus.
 pub fn panes(area: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     if too_small(area) {
         return Vec::new();
     }
     let body = Rect { y: area.y + 1, height: area.height - 1, ..area };
-    let (mut panes, events) = match (area.width, area.height) {
-        (width, height) if width >= WIDE.0 && height >= WIDE.1 => wide_layout(body),
-        (TWO_COLUMN_WIDTH.., _) => two_column_layout(body),
-        _ => one_column_layout(body),
+    let Layout { mut panes, events } = if area.width >= WIDE.width && area.height >= WIDE.height {
+        wide_layout(body)
+    } else if area.width >= TWO_COLUMN_WIDTH {
+        two_column_layout(body)
+    } else {
+        one_column_layout(body)
     };
-    let has_place = panes.iter().any(|(pane, _)| *pane == focus);
-    panes.push((if has_place { Pane::Events } else { focus }, events));
+    let includes_focus = panes.iter().any(|(pane, _)| *pane == focus);
+    panes.push((if includes_focus { Pane::Events } else { focus }, events));
     panes
+}
+
+/// The areas of the panes at one terminal size.
+struct Layout {
+    /// Every pane but the events.
+    panes: Vec<(Pane, Rect)>,
+    events: Rect,
+}
+
+/// The cluster above the events. The lanes need less height here than with two columns, because a
+/// small screen has no other view that shows them.
+fn one_column_layout(body: Rect) -> Layout {
+    let lanes_height = if body.height >= ONE_COLUMN_LANES_FROM { LANE_ROWS } else { 0 };
+    let (upper, lanes) = split_bottom(body, lanes_height);
+    let (grid, events) = split_off_events(upper);
+
+    let mut panes = vec![(Pane::Grid, grid)];
+    if !lanes.is_empty() {
+        panes.push((Pane::Chain, lanes));
+    }
+    Layout { panes, events }
+}
+
+/// The cluster beside the inspector, and the events below them.
+fn two_column_layout(body: Rect) -> Layout {
+    let lanes_height = if body.height >= TWO_COLUMN_LANES_FROM { body.height / 4 + 1 } else { 0 };
+    let (upper, lanes) = split_bottom(body, lanes_height);
+    let (top, events) = split_off_events(upper);
+    let (grid, inspector) = split_left(top, body.width / 2);
+
+    let mut panes = vec![(Pane::Grid, grid), (Pane::Inspector, inspector)];
+    if !lanes.is_empty() {
+        panes.push((Pane::Chain, lanes));
+    }
+    Layout { panes, events }
+}
+
+/// The cluster beside the inspector and the events, and the lanes below them. The cluster gets 55%
+/// of the width, and the lanes about a quarter of the height.
+fn wide_layout(body: Rect) -> Layout {
+    let lanes_height = (body.height / 4 + 1).min(LANE_ROWS_MAX);
+    let (upper, lanes) = split_bottom(body, lanes_height);
+    let (grid, right) = split_left(upper, body.width * 11 / 20);
+    let (inspector, events) = split_bottom(right, right.height / 2);
+
+    let panes = vec![(Pane::Grid, grid), (Pane::Inspector, inspector), (Pane::Chain, lanes)];
+    Layout { panes, events }
+}
+
+/// Gives the bottom two fifths of an area to the events, and returns (top, events).
+fn split_off_events(area: Rect) -> (Rect, Rect) {
+    split_bottom(area, (area.height * 2 / 5).max(EVENT_ROWS_MIN))
 }
 
 /// Splits `height` rows off the bottom, and returns (top, bottom).
@@ -59,34 +135,6 @@ fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
     let left = Rect { width: width.min(area.width), ..area };
     let x = (left.right() + 1).min(area.right());
     (left, Rect { x, width: area.right() - x, ..area })
-}
-
-/// The panes that have places of their own, and the place of the events.
-type Layout = (Vec<(Pane, Rect)>, Rect);
-
-/// The cluster above the events. This is also the only view of a small screen, so it has the lanes.
-fn one_column_layout(body: Rect) -> Layout {
-    let (rest, lanes) = split_bottom(body, if body.height >= 12 { LANE_ROWS } else { 0 });
-    let (grid, events) = split_bottom(rest, (rest.height * 2 / 5).max(LANE_ROWS));
-    let lanes = (!lanes.is_empty()).then_some((Pane::Chain, lanes));
-    ([(Pane::Grid, grid)].into_iter().chain(lanes).collect(), events)
-}
-
-/// The cluster beside the inspector, and the events below them.
-fn two_column_layout(body: Rect) -> Layout {
-    let (rest, lanes) = split_bottom(body, if body.height >= 22 { body.height / 4 + 1 } else { 0 });
-    let (top, events) = split_bottom(rest, (rest.height * 2 / 5).max(LANE_ROWS));
-    let (grid, inspector) = split_left(top, body.width / 2);
-    let lanes = (!lanes.is_empty()).then_some((Pane::Chain, lanes));
-    ([(Pane::Grid, grid), (Pane::Inspector, inspector)].into_iter().chain(lanes).collect(), events)
-}
-
-/// The cluster beside the inspector and the events, and the lanes below them.
-fn wide_layout(body: Rect) -> Layout {
-    let (rest, lanes) = split_bottom(body, (body.height / 4 + 1).min(15));
-    let (grid, right) = split_left(rest, body.width * 11 / 20);
-    let (inspector, events) = split_bottom(right, right.height / 2);
-    (vec![(Pane::Grid, grid), (Pane::Inspector, inspector), (Pane::Chain, lanes)], events)
 }
 
 #[cfg(test)]

@@ -1,4 +1,13 @@
-//! The timeline, with the run's faults and failures, and the sentence about the current event.
+//! The timeline pane: the run's time as a bar with its faults and failures, and below it a sentence
+//! that describes the current event.
+//!
+//! ```text
+//! TIME   0 s ━━━━▲━━━✗━━━●──────┄┄┄┄┄┄ 10 s
+//! ```
+//!
+//! The `●` is the playback position. After a rewind it is behind the *frontier*, the furthest time
+//! simulated. The sentence describes the selected event or else the latest *key event*, one that
+//! `key_events` considers worth narrating.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -18,12 +27,12 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The narrowest timeline that has room for a bar between its labels.
 const WIDTH_MIN: u16 = 24;
-/// Number of records in which the sentence looks for the last event that matters.
+/// Maximum number of trace records that are searched for the latest key event.
 const RECORDS_MAX: u32 = 4_000;
 /// The width of the label at each end of the axis.
 const LABEL_WIDTH: u16 = 7;
 const LEGEND: &str = "▲ fault or heal  ✗ failure  ● now";
-/// The width from which the timeline has room for its legend.
+/// Minimum width at which the timeline shows its legend.
 const LEGEND_MIN: u16 = 110;
 
 /// The pane that shows the timeline.
@@ -33,9 +42,11 @@ pub struct Timeline;
 /// Returns the instant at a terminal column of a timeline drawn in `area`, clamped to the furthest
 /// time simulated.
 pub fn instant_at(session: &Session, area: Rect, column: u16) -> Option<Instant> {
-    let inside = area.width > 0 && (area.left()..area.right()).contains(&column);
+    if !(area.left()..area.right()).contains(&column) {
+        return None;
+    }
     let axis = Axis::for_session(session, area.width);
-    inside.then(|| axis.instant(column - area.x).min(session.frontier().at))
+    Some(axis.instant(column - area.x).min(session.frontier().at))
 }
 
 impl View for Timeline {
@@ -72,40 +83,69 @@ pub(crate) fn draw(
     if area.is_empty() || area.width < WIDTH_MIN {
         return;
     }
-    let (session, mut canvas) = (run.session, Canvas { buf, theme: options.theme, area });
-    let legend = if area.width >= LEGEND_MIN { LEGEND.chars().count() as u16 + 1 } else { 0 };
+    let session = run.session;
+    let mut canvas = Canvas { buf, theme: options.theme, area };
+
+    // From left to right: the title, the start time, the bar, the end time and the legend.
     let title = if options.focus == Pane::Timeline { "▸TIME" } else { "TIME" };
-    let start = canvas.put(area.x, area.y, title, StyleRole::Title) + LABEL_WIDTH;
-    let bar = Rect { x: start, width: area.right() - start - LABEL_WIDTH - legend, ..area };
+    let left = canvas.put(area.x, area.y, title, StyleRole::Title) + LABEL_WIDTH;
+    let legend_width = if area.width >= LEGEND_MIN { LEGEND.chars().count() as u16 + 1 } else { 0 };
+    let bar = Rect { x: left, width: area.right() - left - LABEL_WIDTH - legend_width, ..area };
     let axis = Axis::for_session(session, bar.width);
-    let label = |at: Instant| if at.0 == 0 { "0 s".to_owned() } else { format_exact(Span(at.0)) };
-    let [first, last] = [0, bar.width].map(|column| label(axis.instant(column)));
-    canvas.put(bar.x.saturating_sub(first.len() as u16 + 1), area.y, &first, StyleRole::Muted);
-    canvas.put(bar.right() + 1, area.y, &last, StyleRole::Muted);
-    canvas.put(area.right() - legend + 1, area.y, LEGEND, StyleRole::Muted);
+
+    let start = time_label(axis.instant(0));
+    let end = time_label(axis.instant(bar.width));
+    canvas.put(bar.x.saturating_sub(start.len() as u16 + 1), area.y, &start, StyleRole::Muted);
+    canvas.put(bar.right() + 1, area.y, &end, StyleRole::Muted);
+    // If the legend has no width, this is outside the canvas and draws nothing.
+    canvas.put(area.right() - legend_width + 1, area.y, LEGEND, StyleRole::Muted);
+
+    draw_progress(session, axis, bar, &mut canvas);
+    // Hide the faults and failures while a lesson's question is open, since they could reveal the
+    // answer.
+    let is_question_open = options.asks;
+    if !is_question_open {
+        draw_milestones(session, axis, bar, &mut canvas);
+    }
+    if let Some(column) = axis.column(session.clock()) {
+        canvas.glyph(bar.x + column, bar.y, '●', StyleRole::Accent);
+    }
+    hits.push(Hit { area: bar, pane: Pane::Timeline, target: Selection::Nothing });
+}
+
+fn time_label(at: Instant) -> String {
+    if at == Instant::ZERO { "0 s".to_owned() } else { format_exact(Span(at.0)) }
+}
+
+/// Draws the bar: thick up to the playback position, thin up to the furthest time simulated, and
+/// dashed after that.
+fn draw_progress(session: &Session, axis: Axis, bar: Rect, canvas: &mut Canvas<'_>) {
     for column in 0..bar.width {
         let (glyph, style) = match axis.instant(column) {
             at if at <= session.clock() => ('━', StyleRole::Muted),
             at if at <= session.frontier().at => ('─', StyleRole::Muted),
             _ => ('┄', StyleRole::Border),
         };
-        canvas.glyph(bar.x + column, area.y, glyph, style);
+        canvas.glyph(bar.x + column, bar.y, glyph, style);
     }
-    // Draw the faults last, because the failures that follow them are many.
-    for (kind, glyph, style) in
-        [(Kind::Failure, '✗', StyleRole::Failure), (Kind::Input, '▲', StyleRole::Active)]
-    {
-        let milestones = session.milestones().rev().take(MILESTONES_READ_MAX);
-        for milestone in milestones.filter(|it| it.kind() == kind && !options.asks) {
-            let style = if milestone.at > session.clock() { StyleRole::Future } else { style };
-            axis.column(milestone.at).map(|it| canvas.glyph(bar.x + it, area.y, glyph, style));
-        }
-    }
-    axis.column(session.clock()).map(|it| canvas.glyph(bar.x + it, area.y, '●', StyleRole::Accent));
-    hits.push(Hit { area: bar, pane: Pane::Timeline, target: Selection::Nothing });
 }
 
-/// Draws the time and the sentence of the selected event, or else of the last one that matters.
+/// Marks the failures, and the injections and heals, on the bar.
+fn draw_milestones(session: &Session, axis: Axis, bar: Rect, canvas: &mut Canvas<'_>) {
+    // Draw the injections and heals (`Kind::Input`) last, so that the many failures that follow a
+    // fault do not hide its marker.
+    let markers = [(Kind::Failure, '✗', StyleRole::Failure), (Kind::Input, '▲', StyleRole::Active)];
+    for (kind, glyph, style) in markers {
+        let milestones = session.milestones().rev().take(MILESTONES_READ_MAX);
+        for milestone in milestones.filter(|milestone| milestone.kind() == kind) {
+            let Some(column) = axis.column(milestone.at) else { continue };
+            let style = if milestone.at > session.clock() { StyleRole::Future } else { style };
+            canvas.glyph(bar.x + column, bar.y, glyph, style);
+        }
+    }
+}
+
+/// Draws the time and a description of the selected event, or else of the latest key event.
 pub(crate) fn draw_sentence(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
@@ -119,6 +159,6 @@ pub(crate) fn draw_sentence(
     };
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let x = canvas.put(area.x, area.y, &instant(record.at), StyleRole::Accent) + 2;
-    let rest = Rect { x, width: area.right().saturating_sub(x), ..area };
-    canvas.put_first_fit(rest, &narrate(session, record), StyleRole::Text);
+    let text_area = Rect { x, width: area.right().saturating_sub(x), ..area };
+    canvas.put_first_fit(text_area, &narrate(session, record), StyleRole::Text);
 }

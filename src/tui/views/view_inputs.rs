@@ -1,4 +1,5 @@
-//! The read-only inputs of a view: the state of the run and the display options.
+//! The `View` trait, with its read-only inputs (the state of the run and the display options) and
+//! the clickable regions that it reports.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -84,28 +85,6 @@ impl Pane {
     ];
 }
 
-impl<'a> ViewOptions<'a> {
-    /// Returns the options for a paused run with nothing selected, as used for exported images.
-    pub fn at_rest(theme: &'a Theme) -> ViewOptions<'a> {
-        ViewOptions {
-            theme,
-            focus: Pane::Grid,
-            target: Selection::Nothing,
-            event: None,
-            scroll: 0,
-            reduced_motion: false,
-            glow: GLOW,
-            pace: PlaybackState::default(),
-            asks: false,
-        }
-    }
-
-    /// Returns the theme's style for a style role.
-    pub fn ink(&self, style: StyleRole) -> Style {
-        self.theme.ink(style)
-    }
-}
-
 /// The current playback state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlaybackState {
@@ -137,6 +116,28 @@ pub struct ViewOptions<'a> {
     /// Whether a lesson or talk question is awaiting an answer. If so, the overview hides anything
     /// that would reveal the answer.
     pub asks: bool,
+}
+
+impl<'a> ViewOptions<'a> {
+    /// Returns the options for a paused run with nothing selected, as used for exported images.
+    pub fn at_rest(theme: &'a Theme) -> ViewOptions<'a> {
+        ViewOptions {
+            theme,
+            focus: Pane::Grid,
+            target: Selection::Nothing,
+            event: None,
+            scroll: 0,
+            reduced_motion: false,
+            glow: GLOW,
+            pace: PlaybackState::default(),
+            asks: false,
+        }
+    }
+
+    /// Returns the theme's style for a style role.
+    pub fn ink(&self, style: StyleRole) -> Style {
+        self.theme.ink(style)
+    }
 }
 
 /// A clickable region of the screen.

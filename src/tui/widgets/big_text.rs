@@ -115,66 +115,79 @@ impl Size {
 /// The width of a character that has no letter, in pixels.
 const GAP: usize = 2;
 
-const fn alphabet(size: Size) -> &'static [(char, &'static str)] {
-    match size {
-        Size::Small => &SMALL,
-        Size::Tall | Size::Huge => &TALL,
-    }
-}
-
 /// Renders a word in block letters, as rows of equal width. Characters other than capital letters,
 /// digits and `%` become gaps.
 pub fn big(word: &str, size: Size) -> Vec<String> {
-    let alphabet = alphabet(size);
     let letters: Vec<Vec<&str>> = word
         .chars()
-        .map(|letter| {
-            let found = alphabet.iter().find(|(known, _)| *known == letter);
-            found.map_or_else(Vec::new, |(_, pixels)| pixels.split('/').collect())
-        })
+        .map(|letter| bitmap(letter, size).map_or_else(Vec::new, |rows| rows.split('/').collect()))
         .collect();
-    let rows = usize::from(size.rows());
-    // Build one row of pixels across all the letters. Row 0 is blank padding, so the font's own
-    // rows start at 1.
-    let line = |pixels: usize| {
-        let mut line = String::new();
-        for letter in &letters {
-            let row = pixels.checked_sub(1).and_then(|row| letter.get(row)).copied();
-            let blank = letter.first().map_or(GAP, |row| row.len());
-            line.push_str(row.unwrap_or(&"........"[..blank]));
-            line.push('.');
+
+    let mut rows = Vec::new();
+    for row in 0..usize::from(size.rows()) {
+        if size == Size::Huge {
+            rows.push(full_blocks(&pixel_row(&letters, row)));
+        } else {
+            rows.push(half_blocks(
+                &pixel_row(&letters, 2 * row),
+                &pixel_row(&letters, 2 * row + 1),
+            ));
         }
-        line
-    };
-    if size == Size::Huge {
-        let wide = |row: usize| {
-            let pixels = line(row);
-            pixels.chars().map(|pixel| if pixel == 'X' { "██" } else { "  " }).collect()
-        };
-        return (0..rows).map(wide).collect();
     }
-    (0..rows)
-        .map(|row| {
-            let (above, below) = (line(2 * row), line(2 * row + 1));
-            let cells = above.bytes().zip(below.bytes()).map(|pair| match pair {
-                (b'X', b'X') => '█',
-                (b'X', _) => '▀',
-                (_, b'X') => '▄',
-                _ => ' ',
-            });
-            cells.collect()
-        })
-        .collect()
+    rows
 }
 
 /// Returns the width of a word in block letters, in columns.
 pub fn width(word: &str, size: Size) -> u16 {
     let mut pixels = 0;
     for letter in word.chars() {
-        let found = alphabet(size).iter().find(|(known, _)| *known == letter);
-        pixels += found.and_then(|(_, rows)| rows.find('/')).unwrap_or(GAP) + 1;
+        let letter_width = bitmap(letter, size).and_then(|rows| rows.find('/')).unwrap_or(GAP);
+        pixels += letter_width + 1;
     }
-    pixels as u16 * if size == Size::Huge { 2 } else { 1 }
+    let columns_per_pixel = if size == Size::Huge { 2 } else { 1 };
+    pixels as u16 * columns_per_pixel
+}
+
+fn bitmap(letter: char, size: Size) -> Option<&'static str> {
+    let font = match size {
+        Size::Small => &SMALL,
+        Size::Tall | Size::Huge => &TALL,
+    };
+    font.iter().find(|(known, _)| *known == letter).map(|(_, rows)| *rows)
+}
+
+/// Returns one row of pixels across all the letters, with a blank pixel after each. Row 0 is blank
+/// padding, so the font's own rows start at 1.
+fn pixel_row(letters: &[Vec<&str>], row: usize) -> String {
+    let mut pixels = String::new();
+    for letter in letters {
+        if row > 0
+            && let Some(letter_row) = letter.get(row - 1)
+        {
+            pixels.push_str(letter_row);
+        } else {
+            let letter_width = letter.first().map_or(GAP, |first_row| first_row.len());
+            pixels.extend(std::iter::repeat_n('.', letter_width));
+        }
+        pixels.push('.');
+    }
+    pixels
+}
+
+/// Draws a row of pixels, each two cells wide.
+fn full_blocks(pixels: &str) -> String {
+    pixels.chars().map(|pixel| if pixel == 'X' { "██" } else { "  " }).collect()
+}
+
+/// Draws two rows of pixels in one row of cells.
+fn half_blocks(upper: &str, lower: &str) -> String {
+    let cells = upper.bytes().zip(lower.bytes()).map(|pixels| match pixels {
+        (b'X', b'X') => '█',
+        (b'X', _) => '▀',
+        (_, b'X') => '▄',
+        _ => ' ',
+    });
+    cells.collect()
 }
 
 #[cfg(test)]

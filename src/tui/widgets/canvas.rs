@@ -1,6 +1,9 @@
 //! A canvas that draws text and boxes, clipped to an area.
+//!
+//! Text passes through `Theme::tell`, which replaces IDs such as `n7` with display names.
+//! `Theme::ink` gives the style for a `StyleRole`.
 
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
@@ -58,12 +61,15 @@ impl Canvas<'_> {
         if y < area.y || y >= area.bottom() || x < area.x || x >= area.right() {
             return x;
         }
-        let (style, text) = (self.style(style_role), self.theme.tell(text));
+
+        let style = self.style(style_role);
+        let text = self.theme.tell(text);
         let room = usize::from(area.right() - x);
-        let has_words = || text.contains(char::is_alphanumeric);
         // No text has more columns than bytes, and bytes are quicker to count.
-        if text.len() > room && text.width() > room && has_words() {
-            // The text is too long, so cut it at a word boundary. Report the row as full even if
+        let is_too_long = text.len() > room && text.width() > room;
+        // Only text with words gets an ellipsis. A line or a border is simply cut at the edge.
+        if is_too_long && text.contains(char::is_alphanumeric) {
+            // Cut the text at a word boundary. Report the row as full even if
             // some cells remain, so that the caller appends nothing after the cut.
             cells::write(self.buf, (x, y), &clip(&text, room), room, style);
             return area.right();
@@ -74,26 +80,25 @@ impl Canvas<'_> {
     /// Writes the first of the alternative texts that fits in the top row of `at`. Writes nothing
     /// if none fits.
     pub(crate) fn put_first_fit(&mut self, at: Rect, wordings: &[String], style: StyleRole) {
-        let fits = |form: &&String| self.theme.tell(*form).width() <= usize::from(at.width);
-        if let Some(form) = wordings.iter().find(fits) {
-            self.put(at.x, at.y, form, style);
+        let room = usize::from(at.width);
+        if let Some(text) = wordings.iter().find(|text| self.theme.tell(*text).width() <= room) {
+            self.put(at.x, at.y, text, style);
         }
     }
 
     /// Writes one single-width glyph and returns the column after it. This is much faster than
     /// [`Canvas::put`] for large numbers of glyphs.
     pub fn glyph(&mut self, x: u16, y: u16, glyph: char, style_role: StyleRole) -> u16 {
-        let style = self.style(style_role);
-        match self.buf.cell_mut((x, y)).filter(|_| self.area.contains((x, y).into())) {
-            Some(cell) => {
-                cell.set_char(glyph).set_style(style);
-                x + 1
-            }
-            None => x,
+        if !self.area.contains((x, y).into()) {
+            return x;
         }
+        let style = self.style(style_role);
+        let Some(cell) = self.buf.cell_mut((x, y)) else { return x };
+        cell.set_char(glyph).set_style(style);
+        x + 1
     }
 
-    /// Draws a bar that is `eighths` high, in column `x` of `plot`.
+    /// Draws a bar whose height is in eighths of a row, in column `x` of `plot`.
     pub(crate) fn bar(&mut self, plot: Rect, x: u16, eighths: usize, style: StyleRole) {
         for (y, cell) in (plot.y..plot.bottom()).rev().zip(typography::bar(eighths)) {
             self.glyph(x, y, cell, style);
@@ -102,8 +107,9 @@ impl Canvas<'_> {
 
     /// Writes styled pieces of text one after another, clipped to `at`.
     pub fn line(&mut self, at: Rect, pieces: &[(StyleRole, String)]) {
-        let (outer, mut x) = (self.area, at.x);
+        let outer = self.area;
         self.area = outer.intersection(at);
+        let mut x = at.x;
         for (style, text) in pieces {
             x = self.put(x, at.y, text, *style);
         }
@@ -112,26 +118,31 @@ impl Canvas<'_> {
 
     /// Wraps text into the top of `area`, and returns what is left.
     pub(crate) fn paragraph(&mut self, area: Rect, style: StyleRole, text: &str) -> Rect {
-        draw_rows(&spans::paragraph(style, &self.theme.tell(text), area.width.into()), area, self)
+        let rows = spans::paragraph(style, &self.theme.tell(text), area.width.into());
+        draw_rows(&rows, area, self)
     }
 
     /// Draws an empty box.
-    pub fn draw_box(&mut self, at: Rect, wall: BorderStyle, style: StyleRole) {
+    pub fn draw_box(&mut self, at: Rect, border: BorderStyle, style: StyleRole) {
         if at.width < 2 || at.height < 2 {
             return;
         }
-        let [one, two, three, four, across, down] = wall.glyphs();
-        let inside = usize::from(at.width - 2);
-        let line = |left: char, middle: char, right: char| {
-            let middle = middle.to_string().repeat(inside);
-            format!("{left}{middle}{right}")
-        };
-        self.put(at.x, at.y, &line(one, across, two), style);
-        let walls = line(down, ' ', down);
+        let [top_left, top_right, bottom_right, bottom_left, horizontal, vertical] =
+            border.glyphs();
+        let inner_width = usize::from(at.width - 2);
+        let edge = horizontal.to_string().repeat(inner_width);
+        let middle_row = format!("{vertical}{}{vertical}", " ".repeat(inner_width));
+
+        self.put(at.x, at.y, &format!("{top_left}{edge}{top_right}"), style);
         for y in at.y + 1..at.bottom() - 1 {
-            self.put(at.x, y, &walls, style);
+            self.put(at.x, y, &middle_row, style);
         }
-        self.put(at.x, at.bottom() - 1, &line(four, across, three), style);
+        self.put(at.x, at.bottom() - 1, &format!("{bottom_left}{edge}{bottom_right}"), style);
+    }
+
+    /// Returns the text of a cell, which is empty outside the buffer.
+    pub(crate) fn symbol(&self, x: u16, y: u16) -> &str {
+        self.buf.cell((x, y)).map_or("", Cell::symbol)
     }
 
     pub(crate) fn is_blank(&self, x: u16, y: u16) -> bool {

@@ -1,7 +1,8 @@
-//! Writes whole rows of cells.
+//! Writes whole rows of cells, faster than ratatui does.
 //!
-//! `Buffer` looks up each cell by its position, and splits all text into graphemes. Without optimisation, as
-//! in `cargo lab`, that is a third of a frame. These functions give the same cells.
+//! Ratatui's `Buffer` looks up each cell by its position, and splits all text into graphemes. In
+//! the unoptimised build that `cargo lab` runs, that takes a third of the time to draw a frame.
+//! These functions give the same cells as the `Buffer` methods that they replace.
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
@@ -89,18 +90,20 @@ pub(crate) fn clear(buf: &mut Buffer, area: Rect, style: Style) {
 /// Like `Buffer::set_stringn`. Returns the column after the text.
 pub(crate) fn write(
     buf: &mut Buffer,
-    at: (u16, u16),
+    (x, y): (u16, u16),
     text: &str,
     room: usize,
     style: Style,
 ) -> u16 {
     if text.is_empty() || !is_all_simple(text) {
-        return buf.set_stringn(at.0, at.1, text, room, style).0;
+        let (end, _) = buf.set_stringn(x, y, text, room, style);
+        return end;
     }
+
     let brush = Brush::of(style);
     let mut glyphs = text.chars();
-    let mut end = at.0;
-    for cell in row(buf, at.0, at.1, room) {
+    let mut end = x;
+    for cell in row(buf, x, y, room) {
         let Some(glyph) = glyphs.next() else { break };
         cell.set_char(glyph);
         brush.paint(cell);

@@ -1,5 +1,8 @@
 //! Glyphs and styles for trace records, shared so that every view marks a record the same way. The
 //! text descriptions come from `lab::text`.
+//!
+//! A *trace record* is one event of a simulated run. The file also has a few queries about roles
+//! and scheduled faults.
 
 use super::theme::StyleRole;
 use crate::lab::Session;
@@ -56,11 +59,13 @@ pub const fn role_mark(role: Role) -> (char, StyleRole) {
     }
 }
 
-/// Returns whether the nodes' roles indicate a leaderless protocol.
+/// Returns whether the nodes are all peers: their roles indicate a leaderless protocol.
 pub fn are_equals(nodes: &[NodeSnapshot]) -> bool {
     use Role::{Listener, Member, Participant, Spreader};
-    let equal = |role| matches!(role, Member | Listener | Spreader | Participant);
-    nodes.iter().all(|node| equal(node.glance.role))
+    nodes.iter().all(|node| {
+        let role = node.glance.role;
+        matches!(role, Member | Listener | Spreader | Participant)
+    })
 }
 
 /// Returns whether a node in this role needs a leader.
@@ -70,8 +75,8 @@ pub const fn awaits_leader(role: Role) -> bool {
 
 /// Returns the time of the scenario's next scheduled fault, if any.
 pub fn planned(session: &Session) -> Option<Instant> {
-    let planned = session.scenario().faults.iter().map(|planned| Instant(planned.at.0));
-    planned.filter(|at| *at > session.clock()).min()
+    let times = session.scenario().faults.iter().map(|fault| Instant(fault.at.0));
+    times.filter(|at| *at > session.clock()).min()
 }
 
 /// Returns a hint with the time of the next scheduled fault and the key that jumps to it.

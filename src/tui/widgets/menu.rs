@@ -9,31 +9,39 @@ use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
 use crate::tui::widgets::scroll::Viewport;
 
+const WIDTH: u16 = 80;
 /// The rows that are kept in view from the selected one on.
 const ROWS_AHEAD: usize = 3;
 
 /// Draws the menu with a `note` on its lower border, and returns the area and index of each visible item.
 pub(crate) fn draw(
     theme: &Theme,
-    (title, items, selected): (&str, &[String], usize),
+    title: &str,
+    items: &[String],
+    selected: usize,
     note: &str,
     area: Rect,
     buf: &mut Buffer,
 ) -> Vec<(Rect, usize)> {
     let height = (items.len() as u16).saturating_add(2).min(area.height);
-    let inner = draw_centred_box(theme, area, 80, height, title, buf);
+    let inner = draw_centred_box(theme, area, WIDTH, height, title, buf);
+
+    // `room` is the number of items that fit, after a row for the scroll hint if one is needed.
     let room = Viewport::within(0, items.len(), inner).shown;
-    // The first rows matter most, so they stay until the selection nears the bottom.
-    let window =
-        Viewport::at((selected + ROWS_AHEAD).saturating_sub(room).min(selected), items.len(), room);
+    // The first items matter most, so scroll only when the selection nears the bottom, and never
+    // past the selection.
+    let first = (selected + ROWS_AHEAD).saturating_sub(room).min(selected);
+    let viewport = Viewport::at(first, items.len(), room);
+
     let mut rows = Vec::new();
-    for (row, place) in (0..).zip(window.range()) {
-        let style = if place == selected { StyleRole::Selection } else { StyleRole::Text };
-        let item = theme.tell(&items[place]);
+    for (row, index) in (0..).zip(viewport.range()) {
+        let style = if index == selected { StyleRole::Selection } else { StyleRole::Text };
+        let item = theme.tell(&items[index]);
         put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(style));
-        rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
+        rows.push((Rect { y: inner.y + row, height: 1, ..inner }, index));
     }
-    put(buf, inner, window.shown as u16, &window.hint(), theme.ink(StyleRole::Muted));
+    put(buf, inner, viewport.shown as u16, &viewport.hint(), theme.ink(StyleRole::Muted));
+
     let border = Rect { y: inner.bottom(), height: 1, ..inner };
     if note.width() <= inner.width.into() {
         put(buf, border, 0, note, theme.ink(StyleRole::Accent));

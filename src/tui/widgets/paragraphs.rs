@@ -14,7 +14,12 @@ use crate::tui::widgets::spans::draw_rows;
 pub(crate) struct Prose<'a> {
     theme: &'a Theme,
     width: usize,
-    paragraphs: Vec<(u8, Vec<Row<'a>>)>,
+    paragraphs: Vec<Paragraph<'a>>,
+}
+
+struct Paragraph<'a> {
+    rank: u8,
+    rows: Vec<Row<'a>>,
 }
 
 impl<'a> Prose<'a> {
@@ -36,12 +41,12 @@ impl<'a> Prose<'a> {
     pub(crate) fn add_hanging(
         &mut self,
         rank: u8,
-        label: (StyleRole, &str),
+        (label_style, label): (StyleRole, &str),
         indent: usize,
-        text: (StyleRole, &str),
+        (style, text): (StyleRole, &str),
     ) {
-        let label = Row::new(self.theme).say(label.0, styled_row::padded(label.1, indent));
-        self.paragraphs.push((rank, label.hanging(text.0, text.1, self.width)));
+        let margin = Row::new(self.theme).say(label_style, styled_row::padded(label, indent));
+        self.paragraphs.push(Paragraph { rank, rows: margin.hanging(style, text, self.width) });
     }
 
     /// Appends all paragraphs of `other`.
@@ -51,25 +56,34 @@ impl<'a> Prose<'a> {
 
     /// Returns the number of rows that all paragraphs need.
     pub(crate) fn height(&self) -> u16 {
-        self.paragraphs.iter().map(|(_, rows)| rows.len() as u16).sum()
+        self.paragraphs.iter().map(|paragraph| paragraph.rows.len() as u16).sum()
     }
 
     /// Draws the paragraphs, leaving out those with the highest `rank` until the rest fit. A
     /// paragraph of rank 0 is never left out.
     pub(crate) fn draw(mut self, area: Rect, buf: &mut Buffer) {
         while self.height() > area.height {
-            let optional = self.paragraphs.iter().enumerate().filter(|(_, (rank, _))| *rank > 0);
-            let Some((index, _)) = optional.max_by_key(|(_, (rank, _))| *rank) else { break };
+            let optional =
+                (0..self.paragraphs.len()).filter(|index| self.paragraphs[*index].rank > 0);
+            let Some(index) = optional.max_by_key(|index| self.paragraphs[*index].rank) else {
+                break;
+            };
             self.paragraphs.remove(index);
         }
-        self.paragraphs.iter().fold(area, |rest, (_, rows)| draw_rows(rows, rest, buf));
+
+        let mut unused = area;
+        for paragraph in &self.paragraphs {
+            unused = draw_rows(&paragraph.rows, unused, buf);
+        }
     }
 }
 
 /// Splits an area into its first `rows` rows and the rest.
 pub(crate) fn split_top(area: Rect, rows: u16) -> (Rect, Rect) {
     let rows = rows.min(area.height);
-    (Rect { height: rows, ..area }, Rect { y: area.y + rows, height: area.height - rows, ..area })
+    let top = Rect { height: rows, ..area };
+    let bottom = Rect { y: area.y + rows, height: area.height - rows, ..area };
+    (top, bottom)
 }
 
 /// Splits an area into the rest and its last `rows` rows.
@@ -84,28 +98,31 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     if rows.is_empty() {
         vec![String::new()]
     } else {
-        rows.iter().map(|it| spans::plain(it)).collect()
+        rows.iter().map(|row| spans::plain(row)).collect()
     }
 }
 
 /// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns two
 /// widths: that of the space before a piece, and that of the piece itself. The first row is
-/// indented by `first` columns, and later rows by `others`.
+/// indented by `first_indent` columns, and later rows by `later_indent`.
 pub(crate) fn wrap_pieces<T>(
     pieces: impl Iterator<Item = T>,
     measure: impl Fn(&T) -> (usize, usize),
     width: usize,
-    (first, others): (usize, usize),
+    (first_indent, later_indent): (usize, usize),
 ) -> Vec<Vec<T>> {
     let mut rows: Vec<Vec<T>> = Vec::new();
     let mut end = 0;
     for piece in pieces {
         let (gap, columns) = measure(&piece);
-        if let Some(row) = rows.last_mut().filter(|_| end + gap + columns <= width) {
+        if let Some(row) = rows.last_mut()
+            && end + gap + columns <= width
+        {
             end += gap + columns;
             row.push(piece);
         } else {
-            end = columns + if rows.is_empty() { first } else { others };
+            let indent = if rows.is_empty() { first_indent } else { later_indent };
+            end = indent + columns;
             rows.push(vec![piece]);
         }
     }

@@ -9,6 +9,7 @@ use crate::tui::widgets::theme::StyleRole;
 /// Number of rows that Page Up and Page Down scroll.
 pub(crate) const PAGE_ROWS: isize = 10;
 
+/// The number of rows that are visible, and of those hidden above and below them.
 #[derive(Clone, Copy)]
 pub(crate) struct Viewport {
     pub above: usize,
@@ -27,7 +28,8 @@ impl Viewport {
     /// Like `at`, but keeps the last row of `area` for the hint, if there is one.
     pub fn within(first: usize, count: usize, area: Rect) -> Viewport {
         let height = usize::from(area.height);
-        Viewport::at(first, count, height - usize::from(count > height && height > 1))
+        let has_hint = count > height && height > 1;
+        Viewport::at(first, count, if has_hint { height - 1 } else { height })
     }
 
     /// Keeps the selected row near the middle.
@@ -41,9 +43,14 @@ impl Viewport {
 
     /// Describes the hidden rows: `▲ 2 more above  ▼ 3 more below`.
     pub fn hint(self) -> String {
-        let above = (self.above > 0).then(|| format!("▲ {} more above", self.above));
-        let below = (self.below > 0).then(|| format!("▼ {} more below", self.below));
-        above.into_iter().chain(below).collect::<Vec<_>>().join("  ")
+        let mut parts = Vec::new();
+        if self.above > 0 {
+            parts.push(format!("▲ {} more above", self.above));
+        }
+        if self.below > 0 {
+            parts.push(format!("▼ {} more below", self.below));
+        }
+        parts.join("  ")
     }
 }
 
@@ -52,19 +59,20 @@ pub(crate) fn by(first: usize, rows: isize, hidden: usize) -> usize {
     first.min(hidden).saturating_add_signed(rows).min(hidden)
 }
 
-/// Draws rows from the row `first` on, and names the `keys` that scroll if some do not fit. Returns
-/// how many do not.
+/// Draws rows from the row `first` on. If some are hidden, a hint names the `keys` that scroll.
+/// Returns the number of hidden rows.
 pub(crate) fn draw<'a>(
     rows: &[impl TextRow<Canvas<'a>>],
     (first, keys): (usize, &str),
     area: Rect,
     canvas: &mut Canvas<'a>,
 ) -> usize {
-    let window = Viewport::within(first, rows.len(), area);
-    let rest = draw_rows(&rows[window.range()], area, canvas);
-    if window.shown < rows.len() && !rest.is_empty() {
-        let hints = [format!("{} ({keys} to scroll)", window.hint()), window.hint()];
-        canvas.put_first_fit(rest, &hints, StyleRole::Accent);
+    let viewport = Viewport::within(first, rows.len(), area);
+    let unused = draw_rows(&rows[viewport.range()], area, canvas);
+    let hidden = rows.len() - viewport.shown;
+    if hidden > 0 && !unused.is_empty() {
+        let hints = [format!("{} ({keys} to scroll)", viewport.hint()), viewport.hint()];
+        canvas.put_first_fit(unused, &hints, StyleRole::Accent);
     }
-    rows.len() - window.shown
+    hidden
 }

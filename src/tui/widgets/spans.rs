@@ -1,4 +1,8 @@
 //! Styled text, and how it is wrapped and drawn in rows.
+//!
+//! Text is wrapped in three steps. It is split into *pieces*, which are words or parts of words.
+//! Pieces that must stay together, such as `52` and `ms`, form a *group*. Rows are then filled with
+//! whole groups.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -9,7 +13,7 @@ use super::split_long_words::fragments;
 use super::theme::StyleRole;
 use crate::lab::text::typography::is_unit;
 
-/// A line of styled text. The released `Row` builds one for a theme.
+/// A line of styled text. `styled_row::Row` is a builder for one.
 pub(crate) type Spans = Vec<(StyleRole, String)>;
 
 pub(crate) fn width(spans: &[(StyleRole, String)]) -> usize {
@@ -18,6 +22,41 @@ pub(crate) fn width(spans: &[(StyleRole, String)]) -> usize {
 
 pub(crate) fn plain(spans: &[(StyleRole, String)]) -> String {
     spans.iter().map(|(_, text)| text.as_str()).collect()
+}
+
+/// Wraps `spans` into rows of `width` columns. Those after the first are indented by `indent`, or by
+/// less if a word needs the room.
+pub(crate) fn wrap(spans: &[(StyleRole, String)], indent: usize, width: usize) -> Vec<Spans> {
+    wrap_words(&pieces(spans, width), indent, width)
+}
+
+/// Like `wrap`, but collapses each run of whitespace into one space. It is for text from a file.
+pub(crate) fn reflow(spans: &[(StyleRole, String)], indent: usize, width: u16) -> Vec<Spans> {
+    let mut pieces = pieces(spans, width.into());
+    for (index, piece) in pieces.iter_mut().enumerate() {
+        piece.spaces_before = if index == 0 { 0 } else { piece.spaces_before.min(1) };
+        piece.space_style = StyleRole::Text;
+    }
+    wrap_words(&pieces, indent, width.into())
+}
+
+/// Wraps text of one style after `label`, with later rows indented as far as the first.
+pub(crate) fn hanging(label: Spans, style: StyleRole, text: &str, room: usize) -> Vec<Spans> {
+    let indent = width(&label);
+    let mut rows = Vec::new();
+    let mut row = label;
+    for line in wrapped(text, room.saturating_sub(indent)) {
+        row.push((style, line));
+        rows.push(row);
+        row = vec![(StyleRole::Text, " ".repeat(indent))];
+    }
+    rows
+}
+
+/// Wraps text of one style. Empty text has no rows.
+pub(crate) fn paragraph(style: StyleRole, text: &str, width: usize) -> Vec<Spans> {
+    let rows = wrapped(text, width).into_iter().filter(|row| !row.is_empty());
+    rows.map(|row| vec![(style, row)]).collect()
 }
 
 /// A word, or a part of one.
@@ -31,82 +70,64 @@ struct Piece<'a> {
 
 /// Splits text at its spaces, and words that are wider than `room` wherever they can be.
 fn pieces(spans: &[(StyleRole, String)], room: usize) -> Vec<Piece<'_>> {
-    let (mut all, mut spaces, mut space_style) = (Vec::new(), 0, StyleRole::Text);
-    for (style, text) in spans {
-        for (index, word) in text.split([' ', '\t', '\r', '\n']).enumerate() {
-            if index > 0 {
-                (spaces, space_style) = (spaces + 1, *style);
+    let mut pieces = Vec::new();
+    let mut spaces_before = 0;
+    let mut space_style = StyleRole::Text;
+    for &(style, ref span_text) in spans {
+        for (word_index, word) in span_text.split([' ', '\t', '\r', '\n']).enumerate() {
+            if word_index > 0 {
+                spaces_before += 1;
+                space_style = style;
             }
-            let parts = fragments(word, room).into_iter().filter(|it| !it.is_empty());
-            for (index, text) in parts.enumerate() {
+            let parts = fragments(word, room).into_iter().filter(|part| !part.is_empty());
+            for (part_index, text) in parts.enumerate() {
                 // A unit stays with its number, and punctuation with the word before it.
-                let may_start_row = index > 0 || spaces > 0 && !is_unit(word);
-                let spaces_before = std::mem::take(&mut spaces);
-                all.push(Piece { style: *style, text, spaces_before, space_style, may_start_row });
+                let may_start_row = part_index > 0 || (spaces_before > 0 && !is_unit(word));
+                pieces.push(Piece { style, text, spaces_before, space_style, may_start_row });
+                spaces_before = 0;
             }
         }
     }
-    all
+    pieces
 }
 
-fn wrap_words(all: &[Piece<'_>], hang: usize, width: usize) -> Vec<Spans> {
-    let measure = |group: &&[Piece<'_>]| {
-        let whole: usize = group.iter().map(|it| it.spaces_before + it.text.width()).sum();
-        (group[0].spaces_before, whole - group[0].spaces_before)
-    };
-    let groups = all
-        .chunk_by(|_, next| !next.may_start_row)
-        .flat_map(|group| group.chunks(if measure(&group).1 > width { 1 } else { group.len() }));
-    let lead = all.first().map_or(0, |it| it.spaces_before);
+/// Fills rows of `width` columns with pieces. The first row keeps its leading spaces, and the
+/// others are indented by `later_indent`.
+fn wrap_words(pieces: &[Piece<'_>], later_indent: usize, width: usize) -> Vec<Spans> {
+    // A group of pieces stays on one row, unless it is wider than a whole row.
+    let groups = pieces.chunk_by(|_, next| !next.may_start_row).flat_map(|group| {
+        let pieces_per_group = if group_width(group) > width { 1 } else { group.len() };
+        group.chunks(pieces_per_group)
+    });
+    let measure = |group: &&[Piece<'_>]| (group[0].spaces_before, group_width(group));
+    let first_indent = pieces.first().map_or(0, |piece| piece.spaces_before);
+
     let mut rows = Vec::new();
-    for groups in wrap_pieces(groups, measure, width, (lead, hang)) {
-        let room = width.saturating_sub(measure(&groups[0]).1);
-        let (indent, mut row) = (room.min(if rows.is_empty() { lead } else { hang }), Spans::new());
-        for piece in groups.into_iter().flatten() {
-            let spaces = " ".repeat(if row.is_empty() { indent } else { piece.spaces_before });
-            let style = if row.is_empty() && !rows.is_empty() {
-                StyleRole::Text
-            } else {
-                piece.space_style
-            };
-            row.extend([(style, spaces), (piece.style, piece.text.to_owned())]);
+    for row_groups in wrap_pieces(groups, measure, width, (first_indent, later_indent)) {
+        let first_piece = &row_groups[0][0];
+        // Reduce the indent if the row's first group would not fit after it.
+        let indent_max = width.saturating_sub(group_width(row_groups[0]));
+        let indent = if rows.is_empty() {
+            (first_piece.space_style, " ".repeat(first_indent.min(indent_max)))
+        } else {
+            (StyleRole::Text, " ".repeat(later_indent.min(indent_max)))
+        };
+
+        let mut row = vec![indent, (first_piece.style, first_piece.text.to_owned())];
+        for piece in row_groups.into_iter().flatten().skip(1) {
+            row.push((piece.space_style, " ".repeat(piece.spaces_before)));
+            row.push((piece.style, piece.text.to_owned()));
         }
         rows.push(row);
     }
     rows
 }
 
-/// Wraps `spans` into rows of `width` columns. Those after the first are indented by `hang`, or by
-/// less if a word needs the room.
-pub(crate) fn wrap(spans: &[(StyleRole, String)], hang: usize, width: usize) -> Vec<Spans> {
-    wrap_words(&pieces(spans, width), hang, width)
-}
-
-/// Like `wrap`, for text from a file, whose own spacing does not count.
-pub(crate) fn reflow(spans: &[(StyleRole, String)], hang: usize, width: u16) -> Vec<Spans> {
-    let mut all = pieces(spans, width.into());
-    for (index, piece) in all.iter_mut().enumerate() {
-        piece.spaces_before = usize::from(index > 0 && piece.spaces_before > 0);
-        piece.space_style = StyleRole::Text;
-    }
-    wrap_words(&all, hang, width.into())
-}
-
-/// Wraps text of one style after `label`, with later rows indented as far as the first.
-pub(crate) fn hanging(mut label: Spans, style: StyleRole, text: &str, room: usize) -> Vec<Spans> {
-    let indent = width(&label);
-    let row = |line| {
-        let mut row = std::mem::replace(&mut label, vec![(StyleRole::Text, " ".repeat(indent))]);
-        row.push((style, line));
-        row
-    };
-    wrapped(text, room.saturating_sub(indent)).into_iter().map(row).collect()
-}
-
-/// Wraps text of one style. Empty text has no rows.
-pub(crate) fn paragraph(style: StyleRole, text: &str, width: usize) -> Vec<Spans> {
-    let rows = wrapped(text, width).into_iter().filter(|row| !row.is_empty());
-    rows.map(|row| vec![(style, row)]).collect()
+/// Returns the width of some pieces, without the spaces before the first.
+fn group_width(group: &[Piece<'_>]) -> usize {
+    let with_spaces: usize =
+        group.iter().map(|piece| piece.spaces_before + piece.text.width()).sum();
+    with_spaces - group[0].spaces_before
 }
 
 /// A line of text that can be drawn on a `Target`.
@@ -122,6 +143,9 @@ impl TextRow<Canvas<'_>> for Spans {
 
 /// Draws rows from the top of `area`, and returns what is left.
 pub(crate) fn draw_rows<T>(rows: &[impl TextRow<T>], area: Rect, target: &mut T) -> Rect {
-    area.rows().zip(rows).for_each(|(at, row)| row.draw_on(at, target));
-    split_top(area, rows.len() as u16).1
+    for (at, row) in area.rows().zip(rows) {
+        row.draw_on(at, target);
+    }
+    let (_, unused) = split_top(area, rows.len() as u16);
+    unused
 }

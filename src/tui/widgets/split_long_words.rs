@@ -18,7 +18,9 @@ pub(crate) fn fragments(word: &str, width: usize) -> Vec<&str> {
     if word.is_ascii() && fits(word) {
         return vec![word];
     }
-    let (mut fragments, mut start) = (Vec::new(), 0);
+
+    let mut fragments = Vec::new();
+    let mut start = 0;
     for end in wide_breaks(word).chain([word.len()]) {
         let whole = &word[start..end];
         start = end;
@@ -41,11 +43,16 @@ pub(crate) fn fragments(word: &str, width: usize) -> Vec<&str> {
 /// stays with the text that it belongs to.
 pub(super) fn wide_breaks(text: &str) -> impl Iterator<Item = usize> {
     let pairs = text.graphemes(true).zip(text.grapheme_indices(true).skip(1));
-    pairs.filter_map(|(before, (at, after))| {
-        let is_wide = before.width() > 1 || after.width() > 1;
-        let may_start =
-            after.starts_with(char::is_alphanumeric) || OPENING_PUNCTUATION.contains(after);
-        (is_wide && may_start && before != " " && !OPENING_PUNCTUATION.contains(before))
-            .then_some(at)
-    })
+    pairs.filter_map(|(before, (offset, after))| is_wide_break(before, after).then_some(offset))
+}
+
+fn is_wide_break(before: &str, after: &str) -> bool {
+    let is_wide = before.width() > 1 || after.width() > 1;
+    if !is_wide {
+        return false;
+    }
+    let may_end_row = before != " " && !OPENING_PUNCTUATION.contains(before);
+    let may_start_row =
+        after.starts_with(char::is_alphanumeric) || OPENING_PUNCTUATION.contains(after);
+    may_end_row && may_start_row
 }

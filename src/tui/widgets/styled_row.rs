@@ -51,8 +51,8 @@ impl<'a> Row<'a> {
 
     /// Pads with spaces up to `column` (0-based). Adds at least one space unless the row is empty.
     pub fn tab(&mut self, column: usize) {
-        let least = usize::from(self.width > 0);
-        let blanks = column.saturating_sub(self.width).max(least);
+        let blanks =
+            if self.is_empty() { column } else { column.saturating_sub(self.width).max(1) };
         self.add(StyleRole::Text, " ".repeat(blanks));
     }
 
@@ -81,16 +81,14 @@ impl<'a> Row<'a> {
         if self.width <= width {
             return vec![self];
         }
-        spans::wrap(&self.spans, indent, width)
-            .into_iter()
-            .map(|it| Row::of(self.theme, it))
-            .collect()
+        let rows = spans::wrap(&self.spans, indent, width);
+        rows.into_iter().map(|row| Row::of(self.theme, row)).collect()
     }
 
     /// Wraps `text` after this row, with later rows indented as far as the first.
     pub(crate) fn hanging(self, style: StyleRole, text: &str, width: usize) -> Vec<Row<'a>> {
         let rows = spans::hanging(self.spans, style, &self.theme.tell(text), width);
-        rows.into_iter().map(|it| Row::of(self.theme, it)).collect()
+        rows.into_iter().map(|row| Row::of(self.theme, row)).collect()
     }
 
     /// Writes as much as fits into `width` columns of `area`, and returns the column after it.
@@ -116,11 +114,15 @@ impl<'a> Row<'a> {
             self.write(area, area.width, buf);
             return;
         }
+
+        // The row is too long. Blank the line, write the words that fit, and add an ellipsis.
         let text = spans::plain(&self.spans);
-        let (kept, is_cut) = whole_words(&text, usize::from(area.width));
-        area.columns().for_each(|column| _ = buf[(column.x, area.y)].set_char(' '));
-        let end = self.write(area, kept.width() as u16, buf);
-        if is_cut {
+        let prefix = Prefix::fitting(&text, usize::from(area.width));
+        for x in area.left()..area.right() {
+            buf[(x, area.y)].set_char(' ');
+        }
+        let end = self.write(area, prefix.text.width() as u16, buf);
+        if prefix.is_cut {
             buf[(end, area.y)].set_symbol("…");
         }
     }
@@ -151,9 +153,11 @@ impl spans::TextRow<Canvas<'_>> for Row<'_> {
 
 /// Shortens text to a width. The cut is at a word boundary and is marked with an ellipsis.
 pub(crate) fn clip(text: &str, width: usize) -> Cow<'_, str> {
-    match whole_words(text, width) {
-        (kept, true) if width > 0 => Cow::Owned(format!("{kept}…")),
-        (kept, _) => Cow::Borrowed(kept),
+    let prefix = Prefix::fitting(text, width);
+    if prefix.is_cut && width > 0 {
+        Cow::Owned(format!("{}…", prefix.text))
+    } else {
+        Cow::Borrowed(prefix.text)
     }
 }
 
@@ -164,47 +168,71 @@ pub(crate) fn first_fit<T: AsRef<str>>(
     width: usize,
 ) -> String {
     let mut last = None;
-    for form in wordings {
-        if form.as_ref().width() <= width {
-            return form.as_ref().to_owned();
+    for wording in wordings {
+        if wording.as_ref().width() <= width {
+            return wording.as_ref().to_owned();
         }
-        last = Some(form);
+        last = Some(wording);
     }
-    last.map_or_else(String::new, |form| clip(form.as_ref(), width).into_owned())
+    last.map_or_else(String::new, |wording| clip(wording.as_ref(), width).into_owned())
 }
 
-/// Returns the longest prefix of whole words that fits in `width` columns, and whether any words
-/// were dropped. A shortened text leaves one column free for an ellipsis. A number is never
-/// separated from its unit.
-fn whole_words(text: &str, width: usize) -> (&str, bool) {
-    if text.width() <= width {
-        return (text, false);
+/// The start of a text, up to the end of a word.
+struct Prefix<'a> {
+    text: &'a str,
+    /// Whether any words were dropped.
+    is_cut: bool,
+}
+
+impl<'a> Prefix<'a> {
+    /// Returns the longest prefix that fits in `width` columns. If it is cut, it leaves one column
+    /// free for an ellipsis.
+    fn fitting(text: &'a str, width: usize) -> Prefix<'a> {
+        if text.width() <= width {
+            return Prefix { text, is_cut: false };
+        }
+        let text = text.trim_end();
+        if text.width() <= width {
+            return Prefix { text, is_cut: false };
+        }
+
+        // Find the last space at which the text can be cut. `<` leaves a column for the ellipsis.
+        // The width is checked again after the cut, which may keep the space itself.
+        let fits_up_to = |end: &usize| text[..*end].width() < width;
+        let spaces = text.match_indices(' ').map(|(offset, _)| offset);
+        let word_end = spaces
+            .take_while(fits_up_to)
+            .filter(|space| !splits_quantity(text, *space))
+            .map(|space| cut_at_space(text, space))
+            .filter(|prefix| prefix.width() < width)
+            .last()
+            .map_or(0, str::len);
+        // Chinese, Japanese and Korean text can also be cut between characters.
+        let character_end = wide_breaks(text).take_while(fits_up_to).last().unwrap_or(0);
+        Prefix { text: &text[..word_end.max(character_end)], is_cut: true }
     }
-    let text = text.trim_end();
-    if text.width() <= width {
-        return (text, false);
-    }
-    let splits_quantity = |end: usize| {
-        let is_number = |text: &str| {
-            let last = text.rsplit([' ', '(']).next().unwrap_or_default();
-            last.starts_with(|first: char| first.is_ascii_digit()) && last.parse::<f64>().is_ok()
-        };
-        let (before, after) = (&text[..end], &text[end + 1..]);
-        is_number(before) && after.starts_with(|next: char| next.is_alphabetic() || next == '%')
-            || before.strip_suffix(" of").is_some_and(is_number)
-    };
-    let kept = |end: usize| {
-        let words = text[..end].trim_end_matches([' ', ',', ':', ';', '.', '·']);
-        // Keep the space after a number, because an ellipsis right after a digit would suggest that
-        // digits were cut off.
-        if words.ends_with(|last: char| last.is_ascii_digit()) { &text[..=end] } else { words }
-    };
-    let ends = text.match_indices(' ').map(|(end, _)| end);
-    let ends = ends.take_while(|end| text[..*end].width() < width);
-    let whole = ends.filter(|end| !splits_quantity(*end)).map(kept);
-    let words = whole.filter(|kept| kept.width() < width).last().unwrap_or_default();
-    let characters = wide_breaks(text).take_while(|end| text[..*end].width() < width).last();
-    (&text[..characters.unwrap_or(0).max(words.len())], true)
+}
+
+/// Returns whether a cut at the offset `space` would split a quantity such as `52 ms` or `3 of 5`.
+fn splits_quantity(text: &str, space: usize) -> bool {
+    let before = &text[..space];
+    let after = &text[space + 1..];
+    let may_be_unit = after.starts_with(|next: char| next.is_alphabetic() || next == '%');
+    (ends_with_number(before) && may_be_unit)
+        || before.strip_suffix(" of").is_some_and(ends_with_number)
+}
+
+fn ends_with_number(text: &str) -> bool {
+    let last_word = text.rsplit([' ', '(']).next().unwrap_or_default();
+    last_word.starts_with(|first: char| first.is_ascii_digit()) && last_word.parse::<f64>().is_ok()
+}
+
+/// Returns the text before the offset `space`, without trailing punctuation.
+fn cut_at_space(text: &str, space: usize) -> &str {
+    let words = text[..space].trim_end_matches([' ', ',', ':', ';', '.', '·']);
+    // Keep the space after a number, because an ellipsis right after a digit would suggest that
+    // digits were cut off.
+    if words.ends_with(|last: char| last.is_ascii_digit()) { &text[..=space] } else { words }
 }
 
 /// Appends spaces to a text until it is `width` columns wide. `format!` cannot do this, because it

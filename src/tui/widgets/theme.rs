@@ -134,9 +134,11 @@ struct StyleSpec {
 
 impl StyleSpec {
     fn style(&self) -> Style {
-        let mut style = Style::new();
-        (style.fg, style.bg) = (self.fg, self.bg);
-        self.with.iter().fold(style, |style, with| style.add_modifier(with.modifier()))
+        let mut style = Style { fg: self.fg, bg: self.bg, ..Style::new() };
+        for text_modifier in &self.with {
+            style = style.add_modifier(text_modifier.modifier());
+        }
+        style
     }
 }
 
@@ -181,10 +183,10 @@ impl Theme {
         let file: ThemeFile = options.from_str(text).map_err(|error| error.to_string())?;
         let mut styles = [Style::new(); StyleRole::ALL.len()];
         for (style, style_role) in styles.iter_mut().zip(StyleRole::ALL) {
-            let look = file.inks.get(&style_role);
-            let look =
-                look.ok_or_else(|| format!("`{}` leaves out the ink {style_role:?}", file.name))?;
-            *style = look.style();
+            let Some(spec) = file.inks.get(&style_role) else {
+                return Err(format!("`{}` leaves out the ink {style_role:?}", file.name));
+            };
+            *style = spec.style();
         }
         Ok(Theme { name: file.name, ascii: false, styles, names: Names::default() })
     }
@@ -199,7 +201,8 @@ impl Theme {
             if style.bg.is_some() && style.bg != background {
                 *style = style.add_modifier(Modifier::REVERSED);
             }
-            (style.fg, style.bg) = (None, None);
+            style.fg = None;
+            style.bg = None;
         }
         "no-colour".clone_into(&mut self.name);
         self
@@ -210,8 +213,8 @@ impl Theme {
     #[must_use]
     pub fn with_few_colours(mut self) -> Theme {
         for style in &mut self.styles {
-            (style.fg, style.bg) =
-                (style.fg.map(nearest_xterm_colour), style.bg.map(nearest_xterm_colour));
+            style.fg = style.fg.map(nearest_xterm_colour);
+            style.bg = style.bg.map(nearest_xterm_colour);
         }
         self
     }
@@ -267,6 +270,9 @@ impl Theme {
     }
 }
 
+/// The first index of xterm's 6 × 6 × 6 colour cube, and of the greyscale ramp that follows it.
+const CUBE_START: u8 = 16;
+const RAMP_START: u8 = 232;
 /// The distance between two levels of a channel in xterm's colour cube.
 const CUBE_STEP: u8 = 40;
 
@@ -274,24 +280,30 @@ const CUBE_STEP: u8 = 40;
 /// faint for the cube stays grey, because the cube would turn a bluish grey into violet.
 fn nearest_xterm_colour(colour: Color) -> Color {
     let Color::Rgb(red, green, blue) = colour else { return colour };
-    let level = |step: u8| if step == 0 { 0 } else { 55 + i32::from(CUBE_STEP * step) };
-    let far = |r: i32, g: i32, b: i32| {
-        let difference = [r - i32::from(red), g - i32::from(green), b - i32::from(blue)];
-        difference.into_iter().map(|difference| difference * difference).sum::<i32>()
-    };
     let is_grey = red.max(green).max(blue) - red.min(green).min(blue) < CUBE_STEP;
-    // The cube's greys lie on its diagonal.
+
+    // An index in the cube is 36 × red + 6 × green + blue. Its greys have three equal levels, so
+    // this stride visits only them.
     let stride = if is_grey { 36 + 6 + 1 } else { 1 };
-    let cube = (16..232_u8).step_by(stride).map(|index| {
-        let step = index - 16;
-        (far(level(step / 36), level(step / 6 % 6), level(step % 6)), index)
-    });
-    let greys = (232..=255_u8).map(|index| {
-        let grey = 8 + 10 * i32::from(index - 232);
-        (far(grey, grey, grey), index)
-    });
-    let best = cube.chain(greys).min().map_or(0, |(_, index)| index);
-    Color::Indexed(best)
+    let candidates = (CUBE_START..RAMP_START).step_by(stride).chain(RAMP_START..=u8::MAX);
+    let nearest =
+        candidates.min_by_key(|index| squared_distance(xterm_rgb(*index), [red, green, blue]));
+    Color::Indexed(nearest.unwrap_or(0))
+}
+
+/// Returns the red, green and blue of a colour in xterm's cube or greyscale ramp. The ramp's levels
+/// are 8, 18, …, 238, and the cube's are 0, 95, 135, …, 255.
+fn xterm_rgb(index: u8) -> [u8; 3] {
+    if index >= RAMP_START {
+        return [8 + 10 * (index - RAMP_START); 3];
+    }
+    let offset = index - CUBE_START;
+    let levels = [offset / 36, offset / 6 % 6, offset % 6];
+    levels.map(|level| if level == 0 { 0 } else { 55 + CUBE_STEP * level })
+}
+
+fn squared_distance(one: [u8; 3], other: [u8; 3]) -> u32 {
+    one.into_iter().zip(other).map(|(a, b)| u32::from(a.abs_diff(b)).pow(2)).sum()
 }
 
 /// Returns the ASCII fallback for a glyph. Some glyphs share a fallback and are distinguished by

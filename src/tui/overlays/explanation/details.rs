@@ -1,4 +1,9 @@
-//! The counts and times behind an explanation, and all its fixes.
+//! The details page of an explanation: the fault, error and failure with their times and counts,
+//! how the cause was confirmed, and all the fixes that reruns have found.
+//!
+//! A `Chain` leads from the responsible faults to one *finding*, a report that a checked property
+//! was violated. While `lab.inquiry` is set, reruns are still confirming the chain. Further reruns,
+//! the *remedy search*, then look for a setting that fixes the failure.
 
 use super::GUTTER;
 use super::causal_chain_sections::{Section, sections};
@@ -9,6 +14,23 @@ use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
+
+/// Returns the page's rows, each with its style.
+pub(super) fn rows(context: &Context<'_>, lab: &Lab, width: usize) -> Vec<(StyleRole, String)> {
+    let chain = lab.chains.first();
+    let mut paragraphs: Vec<Paragraph> =
+        sections(lab, chain).into_iter().flat_map(section_paragraphs).collect();
+    if let Some(chain) = chain {
+        paragraphs.extend(conclusion(lab, chain));
+        paragraphs.extend(fixes(context, lab, chain));
+    }
+
+    let mut rows = Vec::new();
+    for paragraph in &paragraphs {
+        rows.extend(paragraph.wrap(context, width).into_iter().map(|row| (paragraph.style, row)));
+    }
+    rows
+}
 
 struct Paragraph {
     /// The label or time in the left column; `None` if the text takes the full width.
@@ -22,52 +44,63 @@ impl Paragraph {
         Paragraph { gutter: None, style, text: text.into() }
     }
 
-    fn rows(&self, context: &Context<'_>, width: usize) -> Vec<String> {
+    fn indented(gutter: String, style: StyleRole, text: String) -> Paragraph {
+        Paragraph { gutter: Some(gutter), style, text }
+    }
+
+    fn wrap(&self, context: &Context<'_>, width: usize) -> Vec<String> {
+        // Replace node ids with display names before wrapping, because a name can be wider.
         let text = context.theme.tell(&self.text);
         let Some(gutter) = &self.gutter else { return wrapped(&text, width) };
+
         let indent = GUTTER.max(gutter.len() + 1);
-        let gutters = std::iter::once(gutter.as_str()).chain(std::iter::repeat(""));
-        let rows = gutters.zip(wrapped(&text, width.saturating_sub(indent)));
-        rows.map(|(gutter, row)| format!("{gutter:<indent$}{row}")).collect()
+        let mut rows = Vec::new();
+        for row in wrapped(&text, width.saturating_sub(indent)) {
+            let label = if rows.is_empty() { gutter.as_str() } else { "" };
+            rows.push(format!("{label:<indent$}{row}"));
+        }
+        rows
     }
 }
 
-fn paragraphs(Section { label, style, name, events }: Section) -> Vec<Paragraph> {
-    let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(style, name) };
-
-    let events = events.into_iter().map(|(at, text)| Paragraph {
-        gutter: Some(at.map_or_else(String::new, |at| format!("  {at}"))),
-
-        ..Paragraph::new(StyleRole::Text, text)
-    });
-    std::iter::once(heading).chain(events).collect()
+fn section_paragraphs(Section { label, style, content }: Section) -> Vec<Paragraph> {
+    let mut paragraphs = vec![Paragraph::indented(label.to_owned(), style, content.heading)];
+    for event in content.events {
+        let time = event.at.map_or_else(String::new, |at| format!("  {at}"));
+        paragraphs.push(Paragraph::indented(time, StyleRole::Text, event.text));
+    }
+    paragraphs
 }
 
 /// Builds the closing paragraphs of an explanation. They say what a request label such as `c2#4`
 /// means, how the cause was confirmed, and which mechanisms contained the error.
 fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
-    let mut lines = Vec::new();
-    let evidence = lab.session().evidence(&chain.finding);
-    let request = evidence.requests().pop_first();
-    if let Some((client, serial)) = request.filter(|_| !explain_pending_request::is_of_one(chain)) {
+    let mut paragraphs = Vec::new();
+    let is_about_pending_request = explain_pending_request::is_of_one(chain);
+    if !is_about_pending_request
+        && let Some((client, serial)) =
+            lab.session().evidence(&chain.finding).requests().pop_first()
+    {
         let text = format!("({client}#{serial} is a request from client {client}.)");
-        lines.push(Paragraph {
-            gutter: Some(String::new()),
-            ..Paragraph::new(StyleRole::Muted, text)
-        });
+        paragraphs.push(Paragraph::indented(String::new(), StyleRole::Muted, text));
     }
-    lines.push(Paragraph::new(StyleRole::Text, ""));
-    if lab.inquiry.is_none() || !chain.faults.is_empty() {
-        let reruns = lab.explanation().and_then(|it| it.brief.reruns.as_ref());
+    paragraphs.push(Paragraph::new(StyleRole::Text, ""));
+
+    let is_analysis_done = lab.inquiry.is_none();
+    // While reruns are in progress, say how the cause was found only if a fault is blamed already.
+    if is_analysis_done || !chain.faults.is_empty() {
+        let reruns = lab.explanation().and_then(|explanation| explanation.brief.reruns.as_ref());
         let text = chain.confirmation_sentence(lab.session(), reruns);
-        lines.push(Paragraph::new(StyleRole::Title, text));
+        paragraphs.push(Paragraph::new(StyleRole::Title, text));
     }
-    let gap = chain.gap_sentence(lab.session()).filter(|_| lab.inquiry.is_none());
-    lines.extend(gap.map(|text| Paragraph::new(StyleRole::Muted, text)));
-    lines.extend(
-        chain.containment_sentence().map(|text| Paragraph::new(StyleRole::Contained, text)),
-    );
-    lines
+    // Admit any gap in the chain between the first fault and the failure.
+    if is_analysis_done && let Some(text) = chain.gap_sentence(lab.session()) {
+        paragraphs.push(Paragraph::new(StyleRole::Muted, text));
+    }
+    if let Some(text) = chain.containment_sentence() {
+        paragraphs.push(Paragraph::new(StyleRole::Contained, text));
+    }
+    paragraphs
 }
 
 /// Lists the fixes found so far.
@@ -83,36 +116,31 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     else {
         return Vec::new();
     };
-    if !search.is_known() {
+    let has_tested_all_fixes = search.is_known();
+    if !has_tested_all_fixes {
         let text = "Looking for a fix: each rerun changes one setting.";
         return vec![Paragraph::new(StyleRole::Muted, text)];
     }
-    let mut lines = Vec::new();
-    if search.said.is_empty() {
-        lines.push(Paragraph::new(StyleRole::Muted, NO_FIX));
+
+    let helpful_changes = &search.said;
+    let mut paragraphs = Vec::new();
+    if helpful_changes.is_empty() {
+        paragraphs.push(Paragraph::new(StyleRole::Muted, NO_FIX));
     }
-    lines.extend(search.said.iter().map(|text| Paragraph::new(StyleRole::Leader, text)));
-    if let Some(best) = search.best.as_ref().filter(|_| !lab.is_in_exercise()) {
+    paragraphs.extend(helpful_changes.iter().map(|text| Paragraph::new(StyleRole::Leader, text)));
+    if let Some(best) = &search.best
+        && !lab.is_in_exercise()
+    {
         let key = context.keymap.key(Action::Remedy);
-        lines.push(Paragraph::new(StyleRole::Title, format!("Press {key} to rerun with {best}.")));
+        paragraphs
+            .push(Paragraph::new(StyleRole::Title, format!("Press {key} to rerun with {best}.")));
     }
     // Add a paragraph on the failure's probability over time only if it rose sharply at some
     // moment, because the paragraph offers a key that jumps there.
-    if let Some((text, Some(_))) = &search.odds {
+    if let Some((text, Some(_steepest_rise))) = &search.odds {
         let key = context.keymap.key(Action::NextMilestone);
-        lines.push(Paragraph::new(StyleRole::Text, format!("{text} Press {key} to go there.")));
+        paragraphs
+            .push(Paragraph::new(StyleRole::Text, format!("{text} Press {key} to go there.")));
     }
-    lines
-}
-
-/// Returns the page's rows, each with its style.
-pub(super) fn rows(context: &Context<'_>, lab: &Lab, width: usize) -> Vec<(StyleRole, String)> {
-    let chain = lab.chains.first();
-    let mut all: Vec<Paragraph> = sections(lab, chain).into_iter().flat_map(paragraphs).collect();
-    if let Some(chain) = chain {
-        all.extend(conclusion(lab, chain).into_iter().chain(fixes(context, lab, chain)));
-    }
-    all.iter()
-        .flat_map(|it| it.rows(context, width).into_iter().map(|row| (it.style, row)))
-        .collect()
+    paragraphs
 }

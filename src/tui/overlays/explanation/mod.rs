@@ -1,5 +1,13 @@
-//! The explanation screen, which `w` opens: a few sentences from fault to failure, and the evidence
-//! for the selected one.
+//! The explanation screen, which `w` opens.
+//!
+//! From top to bottom, it has a question, a few sentences that lead from the fault to the failure,
+//! a picture of the evidence for the selected sentence, and a conclusion with the best fix. A key
+//! replaces these with the page of `details`.
+//!
+//! The screen can have several pages. The first may be a *recap* of what the lab has narrated so
+//! far. The others each explain one *finding*, a report that a checked property was violated.
+//! Reruns in the background confirm its cause (`lab.inquiry`), and then search for a fix (the
+//! *remedy search*). `Lab` is the open run, and `lab.why` is the state of this screen.
 
 mod causal_chain_sections;
 mod details;
@@ -8,14 +16,14 @@ mod evidence;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::causes::{CauseAnalysis, Progress};
+use crate::causes::Progress;
 use crate::english;
 use crate::narration::walkthrough::Link;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::UP_DOWN;
 use crate::tui::lab::Lab;
 use crate::tui::lab::questions::Sentence;
-use crate::tui::lab::remedy_search::NO_FIX;
+use crate::tui::lab::remedy_search::{NO_FIX, RemedySearch};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::views::view_inputs::Drawn;
@@ -26,25 +34,185 @@ use crate::tui::widgets::{scroll, spans};
 
 /// The widest that the screen's content gets, in columns.
 const WIDTH_MAX: u16 = 140;
-/// Width of the left column, which holds the stages and the times.
+/// Width of the left column, which holds labels such as `FAULT`, and times.
 const GUTTER: usize = 10;
+/// The body has blank rows around the picture if it is taller than this.
+const COMPACT_HEIGHT_MAX: u16 = 24;
+/// The fewest rows that are reserved for the conclusion.
+const CONCLUSION_ROWS_MIN: usize = 2;
+
+/// Draws the explanation that the user requested most recently.
+pub(crate) fn draw(
+    context: &Context<'_>,
+    lab: &Lab,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let width = area.width.saturating_sub(2).min(WIDTH_MAX);
+    let page = Rect { x: area.x + (area.width - width) / 2, width, ..area };
+    draw_title(lab, &mut Canvas { buf, theme: context.theme, area: page });
+    Footer::of(context).draw(context, page, buf, drawn);
+
+    // The title and a blank row are above the body, and the footer's row is below it.
+    let body = Rect { y: page.y + 2, height: page.height.saturating_sub(3), ..page };
+    let mut canvas = Canvas { buf, theme: context.theme, area: body };
+    if let Some(selected) = lab.selected_sentence()
+        && !lab.why.cursor.shows_details
+    {
+        draw_summary(context, lab, selected, &mut canvas);
+    } else if let Some(notice) = waiting_notice(lab) {
+        canvas.put(body.x, body.y, &notice, StyleRole::Muted);
+    } else {
+        draw_details(context, lab, &mut canvas);
+    }
+}
+
+/// Draws the question, and a subtitle at the right edge if there is room.
+fn draw_title(lab: &Lab, canvas: &mut Canvas<'_>) {
+    let page = canvas.area;
+    let question = match (lab.why.questions.open_recap(), lab.explanation()) {
+        (Some(recap), _) => &recap.question,
+        (None, Some(explanation)) => &explanation.brief.question,
+        (None, None) => "What has the fault done?",
+    };
+    let first_free = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
+
+    let subtitle = subtitle(lab, page.width.saturating_sub(first_free).into());
+    let x = page.right().saturating_sub(subtitle.chars().count() as u16);
+    // Omit the subtitle if it would overlap the question. Also omit it if a custom protocol runs,
+    // because the subtitle might name the scenario's protocol instead.
+    if x >= first_free && lab.session().custom_protocol().is_none() {
+        canvas.put(x, page.y, &subtitle, StyleRole::Muted);
+    }
+}
+
+/// Says which of several runs or pages is shown, or else names the protocol.
+fn subtitle(lab: &Lab, max_width: usize) -> String {
+    // If a lesson shows two or more runs side by side, say that this page is about the first.
+    if let Some((_, run_names)) = lab.exercise().and_then(|exercise| exercise.beside())
+        && let [first, _, ..] = &run_names[..]
+    {
+        let with_name = format!("In the first run, {first}");
+        return if with_name.len() < max_width { with_name } else { "In the first run".to_owned() };
+    }
+
+    let questions = &lab.why.questions;
+    if questions.count() > 1 {
+        return format!("page {} of {}", questions.page + 1, questions.count());
+    }
+    lab.session().scenario().protocol.entry().display_name().to_string()
+}
+
+/// Says what the explanation is waiting for, if it cannot be shown yet.
+fn waiting_notice(lab: &Lab) -> Option<String> {
+    if lab.is_cause_withheld()
+        && let Some(progress) = progress(lab)
+    {
+        return Some(progress);
+    }
+    // The run is still fast-forwarding to a later time.
+    lab.jump.is_some().then(|| "Playing on, to see what it does.".to_owned())
+}
 
 /// Says which reruns are in progress.
 fn progress(lab: &Lab) -> Option<String> {
-    let search = lab.remedy_search().filter(|search| !search.is_known());
-    let (task, Progress { done, of }) = match lab.inquiry.as_ref().map(CauseAnalysis::progress) {
-        Some(progress) => ("Confirming the cause", progress),
-        None => ("Testing fixes", search?.progress()),
+    let (task, Progress { done, of: total }) = if let Some(analysis) = &lab.inquiry {
+        ("Confirming the cause", analysis.progress())
+    } else {
+        let search = lab.remedy_search().filter(|search| !search.is_known())?;
+        ("Testing fixes", search.progress())
     };
-    let then = if lab.why.wants_fix { ". The best fix will open." } else { "" };
-    Some(format!("{task}: rerun {done} of {of}{then}"))
+    let afterwards = if lab.why.wants_fix { ". The best fix will open." } else { "" };
+    Some(format!("{task}: rerun {done} of {total}{afterwards}"))
 }
 
-fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canvas<'_>) {
+fn draw_details(context: &Context<'_>, lab: &Lab, canvas: &mut Canvas<'_>) {
+    let body = canvas.area;
     let rows: Vec<Spans> =
-        details::rows(context, lab, body.width.into()).into_iter().map(|it| vec![it]).collect();
+        details::rows(context, lab, body.width.into()).into_iter().map(|span| vec![span]).collect();
     let first = lab.why.cursor.scroll.max(0) as usize;
     scroll::draw(&rows, (first, &context.hints().hint(&UP_DOWN)), body, canvas);
+}
+
+/// Draws the sentences at the top, the conclusion at the bottom, and the evidence between them.
+fn draw_summary(context: &Context<'_>, lab: &Lab, selected: usize, canvas: &mut Canvas<'_>) {
+    let body = canvas.area;
+    let sentences = lab.sentences();
+    let top = draw_sentences(lab, &sentences, selected, canvas) + 1;
+
+    let mut conclusion_rows = Vec::new();
+    for (style, text) in conclusion(context, lab) {
+        conclusion_rows.extend(spans::paragraph(
+            style,
+            &context.theme.tell(text),
+            body.width.into(),
+        ));
+    }
+    let gap = u16::from(body.height > COMPACT_HEIGHT_MAX);
+    let conclusion_height = conclusion_rows.len().max(CONCLUSION_ROWS_MIN) as u16 + gap;
+    let bottom = body.bottom().saturating_sub(conclusion_height).max(top);
+    draw_rows(&conclusion_rows, Rect { y: bottom, ..body }, canvas);
+
+    // The picture gets the rows in between, less one blank row above the conclusion.
+    let picture = Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body };
+    evidence::draw(context, lab, &sentences[selected], picture.intersection(body), canvas.buf);
+}
+
+/// Draws the sentences, and returns the row after them. `►` marks the *deciding* sentence: the step
+/// at which the system stopped tolerating the fault. A label such as `ERROR` appears only beside
+/// the first of consecutive sentences that share it.
+fn draw_sentences(
+    lab: &Lab,
+    sentences: &[Sentence<'_>],
+    selected: usize,
+    canvas: &mut Canvas<'_>,
+) -> u16 {
+    let closing = closing_line(lab, sentences);
+    let closing = closing.as_deref().map(|text| (Link::Failure, text));
+    let lines = sentences.iter().map(|sentence| (sentence.link, sentence.text)).chain(closing);
+
+    let body = canvas.area;
+    let x = body.x + GUTTER as u16;
+    let mut y = body.y;
+    let mut previous_link = None;
+    for (index, (link, text)) in lines.enumerate() {
+        let (label_style, label) = link_label(link);
+        if previous_link != Some(link) {
+            canvas.put(body.x, y, label, label_style);
+        }
+        previous_link = Some(link);
+
+        let is_deciding = sentences.get(index).is_some_and(|sentence| sentence.is_deciding);
+        if is_deciding {
+            canvas.put(x - 2, y, "►", label_style);
+        }
+
+        let style = if index == selected {
+            StyleRole::Selection
+        } else if is_deciding {
+            StyleRole::Title
+        } else {
+            StyleRole::Text
+        };
+        let area = Rect::new(x, y, body.right().saturating_sub(x), body.height);
+        y = canvas.paragraph(area, style, text).y;
+    }
+    y
+}
+
+/// Labels a sentence by its place in the chain from fault to failure.
+const fn link_label(link: Link) -> (StyleRole, &'static str) {
+    match link {
+        Link::Fault => (StyleRole::Active, "FAULT"),
+        Link::Routine => (StyleRole::Muted, "AS USUAL"),
+        Link::Limit => (StyleRole::Contained, "LIMITED"),
+        Link::Error => (StyleRole::Error, "ERROR"),
+        Link::Reaction => (StyleRole::Muted, "REACTION"),
+        Link::Then => (StyleRole::Muted, "THEN"),
+        Link::Containment => (StyleRole::Contained, "CONTAINED"),
+        Link::Failure => (StyleRole::Failure, "FAILURE"),
+    }
 }
 
 /// Returns the line that says that nothing has failed, if the sentences leave that open.
@@ -57,136 +225,59 @@ fn closing_line(lab: &Lab, sentences: &[Sentence<'_>]) -> Option<String> {
     Some(english::sentence(&text))
 }
 
-/// Draws the sentences, and returns the row after them. `►` marks the deciding one.
-fn draw_sentences(lab: &Lab, selected: usize, body: Rect, canvas: &mut Canvas<'_>) -> u16 {
-    let sentences = lab.sentences();
-    let closing = closing_line(lab, &sentences);
-    let own = sentences.iter().map(|sentence| (sentence.link, sentence.text));
-    let lines = own.chain(closing.as_deref().map(|text| (Link::Failure, text)));
-    let x = body.x + GUTTER as u16;
-    let mut y = body.y;
-    let mut previous = None;
-    for (index, (link, text)) in lines.enumerate() {
-        let (label, ink) = match link {
-            Link::Fault => ("FAULT", StyleRole::Active),
-            Link::Routine => ("AS USUAL", StyleRole::Muted),
-            Link::Limit => ("LIMITED", StyleRole::Contained),
-            Link::Error => ("ERROR", StyleRole::Error),
-            Link::Reaction => ("REACTION", StyleRole::Muted),
-            Link::Then => ("THEN", StyleRole::Muted),
-            Link::Containment => ("CONTAINED", StyleRole::Contained),
-            Link::Failure => ("FAILURE", StyleRole::Failure),
-        };
-        if previous.replace(link) != Some(link) {
-            canvas.put(body.x, y, label, ink);
-        }
-        let is_deciding = sentences.get(index).is_some_and(|sentence| sentence.is_deciding);
-        if is_deciding {
-            canvas.put(x - 2, y, "►", ink);
-        }
-        let style = match is_deciding {
-            _ if index == selected => StyleRole::Selection,
-            true => StyleRole::Title,
-            false => StyleRole::Text,
-        };
-        let at = Rect::new(x, y, body.right().saturating_sub(x), body.height);
-        y = canvas.paragraph(at, style, text).y;
-    }
-    y
-}
-
-/// Says whether reruns confirmed the cause, and offers the best fix.
+/// Returns the paragraphs beneath the picture: the guarantee at stake, whether reruns confirmed the
+/// cause, and the best fix.
 fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
-    let Some(explained) = lab.explanation() else { return Vec::new() };
-    let confirmed =
-        lab.inquiry.is_none().then(|| (StyleRole::Text, explained.brief.confirmation.clone()));
-    let search = lab.remedy_search().filter(|it| it.finding.same(&explained.finding));
-    let is_partial = search.is_some_and(|search| search.is_partial);
-    let fix = match (progress(lab), search.map(|it| &it.best)) {
-        (Some(progress), _) => Some((StyleRole::Muted, progress)),
-        (_, Some(Some(best))) if lab.is_in_exercise() => {
-            let kind = if is_partial { "partial fix" } else { "fix" };
-            Some((StyleRole::Leader, format!("A {kind}: {best}.")))
+    let mut paragraphs = Vec::new();
+    if let Some(recap) = lab.why.questions.open_recap() {
+        // A learner who is attempting a task has yet to meet the guarantee's formal name.
+        let guarantee = if lab.attempt().is_some() { &recap.verdict } else { &recap.guarantee };
+        if let Some(text) = guarantee {
+            paragraphs.push((StyleRole::Muted, english::sentence(text)));
         }
-        (_, Some(Some(best))) => {
-            let key = context.keymap.key(Action::Remedy);
-            let limit = if is_partial { " (a partial fix)" } else { "" };
-            Some((StyleRole::Leader, format!("Press {key} to rerun with {best}{limit}.")))
-        }
-        (_, Some(None)) => match search.and_then(|search| search.said.first()) {
-            Some(said) => Some((StyleRole::Leader, said.clone())),
-            // The hint is about to offer a defence, which that sentence would seem to rule out.
-            None if lab.has_suggested_comparison() => None,
-            None => Some((StyleRole::Muted, NO_FIX.to_owned())),
-        },
-        (_, None) => None,
-    };
-    confirmed.into_iter().chain(fix).collect()
+    }
+
+    let Some(explanation) = lab.explanation() else { return paragraphs };
+    if lab.inquiry.is_none() {
+        paragraphs.push((StyleRole::Text, explanation.brief.confirmation.clone()));
+    }
+    if let Some(progress) = progress(lab) {
+        paragraphs.push((StyleRole::Muted, progress));
+    } else if let Some(search) = lab.remedy_search()
+        && search.finding.same(&explanation.finding)
+        && let Some(fix) = describe_fix(context, lab, search)
+    {
+        paragraphs.push(fix);
+    }
+    paragraphs
 }
 
-/// Draws the explanation that the user requested most recently.
-pub(crate) fn draw(
+/// Describes the result of a finished search for a fix.
+fn describe_fix(
     context: &Context<'_>,
     lab: &Lab,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let width = area.width.saturating_sub(2).min(WIDTH_MAX);
-    let page = Rect { x: area.x + (area.width - width) / 2, width, ..area };
-    let body = Rect { y: page.y + 2, height: page.height.saturating_sub(3), ..page };
-    let mut canvas = Canvas { buf, theme: context.theme, area: page };
-    let questions = &lab.why.questions;
-    let question = match (questions.open_recap(), lab.explanation()) {
-        (Some(recap), _) => &recap.question,
-        (None, Some(explained)) => &explained.brief.question,
-        (None, None) => "What has the fault done?",
-    };
-    let end = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
-    let compared = lab.exercise().and_then(|lesson| lesson.beside()).map(|(_, names)| names);
-    let subject = match compared.as_deref() {
-        Some([first, _, ..]) if usize::from(end) + first.len() + 18 < page.width.into() => {
-            format!("In the first run, {first}")
-        }
-        Some([_, _, ..]) => "In the first run".to_owned(),
-        _ if questions.count() > 1 => {
-            format!("page {} of {}", questions.page + 1, questions.count())
-        }
-        _ => lab.session().scenario().protocol.entry().display_name().to_string(),
-    };
-    let x = page.right().saturating_sub(subject.chars().count() as u16);
-    if x >= end && lab.session().custom_protocol().is_none() {
-        canvas.put(x, page.y, &subject, StyleRole::Muted);
+    search: &RemedySearch,
+) -> Option<(StyleRole, String)> {
+    if let Some(best) = &search.best {
+        let text = if lab.is_in_exercise() {
+            let kind = if search.is_partial { "partial fix" } else { "fix" };
+            format!("A {kind}: {best}.")
+        } else {
+            let key = context.keymap.key(Action::Remedy);
+            let caveat = if search.is_partial { " (a partial fix)" } else { "" };
+            format!("Press {key} to rerun with {best}{caveat}.")
+        };
+        return Some((StyleRole::Leader, text));
     }
-    Footer::of(context).draw(context, page, canvas.buf, drawn);
-    canvas.area = body;
-    let (Some(selected), false) = (lab.selected_sentence(), lab.why.cursor.shows_details) else {
-        if lab.is_cause_withheld()
-            && let Some(progress) = progress(lab)
-        {
-            canvas.put(body.x, body.y, &progress, StyleRole::Muted);
-            return;
-        }
-        if lab.jump.is_some() {
-            canvas.put(body.x, body.y, "Playing on, to see what it does.", StyleRole::Muted);
-            return;
-        }
-        return draw_details(context, lab, body, &mut canvas);
-    };
-    let top = draw_sentences(lab, selected, body, &mut canvas) + 1;
-    let guarantee = questions.open_recap().and_then(|recap| {
-        if lab.attempt().is_some() { recap.verdict.as_ref() } else { recap.guarantee.as_ref() }
-    });
-    let guarantee = guarantee.map(|text| (StyleRole::Muted, english::sentence(text)));
-    let closing = guarantee.into_iter().chain(conclusion(context, lab));
-    let wrap =
-        |(style, text)| spans::paragraph(style, &context.theme.tell(text), body.width.into());
-    let closing: Vec<_> = closing.flat_map(wrap).collect();
-    let gap = u16::from(body.height > 24);
-    let bottom = body.bottom().saturating_sub(closing.len().max(2) as u16 + gap).max(top);
-    draw_rows(&closing, Rect { y: bottom, ..body }, &mut canvas);
-    let room = Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body };
-    evidence::draw(context, lab, &lab.sentences()[selected], room.intersection(body), buf);
+    if let Some(helpful_change) = search.said.first() {
+        return Some((StyleRole::Leader, helpful_change.clone()));
+    }
+    // Do not say that no fix was found if the lab is about to suggest a defence, because the two
+    // would seem to contradict each other.
+    if lab.has_suggested_comparison() {
+        return None;
+    }
+    Some((StyleRole::Muted, NO_FIX.to_owned()))
 }
 
 #[cfg(test)]

@@ -16,15 +16,18 @@ fn start(text: &str) -> Session {
 /// Returns the number of late messages.
 fn check(session: &Session, what: &str) -> usize {
     let exchanges = exchanges::read(session);
-    let members =
-        Chart::members(exchanges.iter().flat_map(Exchange::members), 200, &Theme::default());
+    let members = Chart::choose_members(
+        exchanges.iter().flat_map(DiagramEntry::participants),
+        200,
+        &Theme::default(),
+    );
     let look = |_| (Emphasis::Past, Spacing::Usual);
     let chart = Chart::new(members, &exchanges, |who| Lifeline::named(who.to_string()), look);
     let (mut crashed, mut tracks) = (BTreeSet::new(), BTreeSet::new());
     for (row, sources) in chart.sequence.rows.iter().zip(&chart.sources) {
-        match sources.first().map(|it| exchanges[*it].what) {
-            Some(What::Life(ProcessState::Down)) => _ = crashed.insert(row.from),
-            Some(What::Life(_)) => _ = crashed.remove(&row.from),
+        match sources.first().map(|it| exchanges[*it].kind) {
+            Some(EntryKind::ProcessState(ProcessState::Down)) => _ = crashed.insert(row.from),
+            Some(EntryKind::ProcessState(_)) => _ = crashed.remove(&row.from),
             _ => {}
         }
         for end in row.ends() {
@@ -73,7 +76,7 @@ fn no_crashed_node_sends_whatever_the_user_does() {
         let mut session = start(&format!(
             "Scenario(title: \"t\", protocol: {protocol}(), nodes: 4, until: \"9s\")"
         ));
-        session.apply(RunCommand::say(&Sentence::Stop));
+        session.apply(RunCommand::say(&Sentence::StopClock));
         for step in 0..40 {
             let number = mix(seed * 100 + step);
             let node = 1 + (number >> 8) % 4;

@@ -1,8 +1,19 @@
 //! Converts trace records into the rows of the sequence diagram.
 //!
 //! A unicast message gets a row when it arrives or, if it is lost, when it is sent. A broadcast
-//! gets one row when it is sent. A late message gets a row at each end. Each row also records its root: the initiating event (a request, a
-//! timeout or a fault) that it traces back to.
+//! gets one row when it is sent. A *late* message gets a row at each end. A message is late if it
+//! takes more than twice the network's longest latency, or if its sender crashes, pauses or
+//! resumes while it is in flight.
+//!
+//! Each row also has a *root*: the initiating event (a request, a timeout or a fault) that it
+//! traces back to.
+//!
+//! A `MessagePath` pairs a send with its outcome at one receiver, so a broadcast has several paths.
+//! `build_rows` creates rows for messages, local events and annotations, and sorts them. It then
+//! adjusts their priorities. Rows are not removed to hide them: they become *minor*, the lowest
+//! priority, and `select_rows` leaves them out.
+
+use std::cmp::Reverse;
 
 use super::quorum_counts::QuorumCount;
 use super::row_priority::{Priority, SeenReports};
@@ -14,14 +25,12 @@ use crate::lab::text::message_label;
 use crate::lab::trace_queries::node_states::StateHistory;
 use crate::lab::trace_queries::pair_sends_and_deliveries;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
-use crate::sim::collections::Sort;
-use crate::sim::{
-    Address, CausalParent, ClientReport, EventId, EventKind, Instant, MessageSummary, Outcome,
-    ProtocolEvent, Record, Role,
-};
+use crate::sim::{Address, EventId, EventKind, Instant, MessageSummary, Record};
 
 /// Maximum number of in-flight messages that get a row.
 const IN_FLIGHT_MAX: usize = 3;
+/// A message is late if it takes more than this many times the network's longest latency.
+const LATE_LATENCY_FACTOR: u64 = 2;
 
 /// One row of the diagram.
 #[derive(Debug)]
@@ -66,24 +75,17 @@ pub(super) struct Message<'a> {
     /// Progress towards a quorum, if this message counts towards one.
     pub(super) count: Option<QuorumCount>,
     pub(super) part: Part,
-    /// The sends of the copies that are late, and so have another row where they arrive.
-    pub(super) late: Vec<EventId>,
+    /// The send record of each path in `receivers` that is late, and so has an `Arrival` row too.
+    pub(super) late_sends: Vec<EventId>,
 }
 
+/// The part of a message's journey that a row shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
-    /// The sending, and the rest of the way of each copy that is not late.
-    Usual,
-    /// The end of one late copy's way.
+    /// The send, and the delivery or loss at each receiver for which the message is not late.
+    Main,
+    /// The delivery or loss of a late message at one receiver.
     Arrival,
-}
-
-/// Returns the message that a record delivers, if any.
-const fn delivered(record: &Record) -> Option<&MessageSummary> {
-    match &record.what {
-        EventKind::Delivered { detail, .. } => Some(detail),
-        _ => None,
-    }
 }
 
 impl Message<'_> {
@@ -97,20 +99,40 @@ impl Message<'_> {
         self.receivers.iter().all(|path| matches!(path.end, End::Lost { .. }))
     }
 
+    /// Returns the message's path if it has one receiver and this row shows where it ends.
+    pub(super) fn unicast_path(&self) -> Option<&MessagePath> {
+        match self.receivers {
+            [path] if self.late_sends.is_empty() => Some(path),
+            _ => None,
+        }
+    }
+
     /// Returns whether this is a unicast message that is still in flight.
     pub(super) fn is_in_flight(&self) -> bool {
-        self.late.is_empty()
-            && matches!(self.receivers, [MessagePath { end: End::Open { .. }, .. }])
+        self.unicast_path().is_some_and(|path| matches!(path.end, End::Open { .. }))
+    }
+
+    /// Returns whether this row shows the send, delivery or drop with the given record id.
+    fn covers(&self, id: EventId) -> bool {
+        self.receivers.iter().any(|path| {
+            let shows_send = self.part == Part::Main && path.sent == id;
+            let shows_end = path.ended() == Some(id) && !self.late_sends.contains(&path.sent);
+            shows_send || shows_end
+        })
     }
 }
 
 impl DiagramRow<'_> {
+    pub(super) fn is_minor(&self) -> bool {
+        self.priority == Priority::Minor
+    }
+
     pub(super) fn is_in_flight(&self) -> bool {
         matches!(&self.content, RowContent::Message(message) if message.is_in_flight())
     }
 
     /// Returns the earliest trace record that this row represents. For a message, that is its send.
-    pub(super) fn first(&self) -> EventId {
+    pub(super) fn first_record(&self) -> EventId {
         match &self.content {
             RowContent::Message(message) => message.receivers[0].sent.min(self.record),
             RowContent::LocalEvent(_) | RowContent::Annotation(_) => self.record,
@@ -121,23 +143,19 @@ impl DiagramRow<'_> {
     /// sends, deliveries and drops.
     pub(super) fn covers(&self, id: EventId) -> bool {
         self.record == id
-            || match &self.content {
-                RowContent::Message(message) => message.receivers.iter().any(|one| {
-                    let sends = message.part == Part::Usual && one.sent == id;
-                    sends || one.ended() == Some(id) && !message.late.contains(&one.sent)
-                }),
-                RowContent::LocalEvent(_) | RowContent::Annotation(_) => false,
-            }
+            || matches!(&self.content, RowContent::Message(message) if message.covers(id))
     }
 }
 
-/// Returns the index of the row that represents the trace record `id`, or else of the nearest row,
-/// preferring an earlier one.
-pub(super) fn find(diagram_rows: &[DiagramRow<'_>], id: EventId) -> Option<usize> {
-    let counts = |row: &DiagramRow<'_>| row.priority > Priority::Minor;
-    let reported = diagram_rows.iter().position(|row| row.covers(id));
-    let before = || diagram_rows.iter().rposition(|row| counts(row) && row.record <= id);
-    reported.or_else(before).or_else(|| diagram_rows.iter().position(counts))
+/// Pairs each message sent in `window` with its delivery or loss.
+pub(super) fn read_message_paths(window: &TraceWindow<'_>) -> Vec<MessagePath> {
+    let mut paths =
+        pair_sends_and_deliveries::read(window.records.iter().copied(), |id| window.record(id));
+    if window.ends_at_present {
+        // Add the messages that are in flight now but were sent before the window.
+        pair_sends_and_deliveries::due(&mut paths, &window.snapshot.flights);
+    }
+    paths
 }
 
 /// Builds the diagram's rows, in display order, from a range of trace records.
@@ -146,198 +164,291 @@ pub(super) fn build_rows<'a>(
     paths: &'a [MessagePath],
     history: &StateHistory,
 ) -> Vec<DiagramRow<'a>> {
-    let roots = roots(window);
-    let root = |id: EventId| window.index_of(id).map_or(id, |place| roots[place]);
-    let mut diagram_rows = messages(window, paths, &root);
-    let mut reported = SeenReports::default();
-    let shown = window.records.iter().filter(|record| record.id < window.until);
-    for record in shown.copied() {
-        let priority = row_priority::local_event_priority(record, window, history, &mut reported);
-        if priority > Priority::Minor {
-            let Record { at, id, .. } = *record;
-            let content = RowContent::LocalEvent(record);
-            diagram_rows.push(DiagramRow { at, record: id, root: root(id), priority, content });
-        }
-    }
-    diagram_rows.extend(window.earlier_transitions.iter().map(|record| {
-        let (at, id, content) = (record.at, record.id, RowContent::LocalEvent(record));
-        DiagramRow { at, record: id, root: id, priority: Priority::Major, content }
-    }));
-    for remark in &window.annotations {
-        let Some(record) = window.record(remark.record_id) else { continue };
-        let (at, content) = (record.at, RowContent::Annotation(remark));
-        let (record, root) = (remark.record_id, root(remark.record_id));
-        diagram_rows.push(DiagramRow { at, record, root, priority: Priority::Major, content });
-    }
+    let roots = Roots::of(window);
+    let mut rows = message_rows(window, paths, &roots);
+    add_local_events(&mut rows, window, history, &roots);
+    add_annotations(&mut rows, window, &roots);
+
     // Sort the rows in trace order, with each annotation after the row that it describes. Messages
     // still in flight go at the end.
-    let order = |row: &DiagramRow<'_>| {
-        (row.is_in_flight(), row.record, matches!(row.content, RowContent::Annotation(_)))
-    };
-    diagram_rows.order_by_key(order);
-    for row in &mut diagram_rows {
+    rows.sort_by_key(|row| {
+        let is_annotation = matches!(row.content, RowContent::Annotation(_));
+        (row.is_in_flight(), row.record, is_annotation)
+    });
+
+    // Give top priority to the rows on the latest causal chain from a fault to a failure.
+    for row in &mut rows {
         if window.chain_records.iter().any(|id| row.covers(*id)) {
             row.priority = Priority::Major;
         }
     }
-    quorum_counts::attach_counts(&mut diagram_rows, window);
-    // Show at most `IN_FLIGHT_MAX` messages that are still in flight. Prefer higher priority, then
-    // newer messages.
-    let from = diagram_rows.partition_point(|row| !row.is_in_flight());
-    let mut in_flight: Vec<&mut DiagramRow<'_>> = diagram_rows[from..].iter_mut().collect();
-    in_flight.order_by_key(|row| std::cmp::Reverse((row.priority, row.record)));
-    in_flight.into_iter().skip(IN_FLIGHT_MAX).for_each(|row| row.priority = Priority::Minor);
-    diagram_rows
+    quorum_counts::attach_counts(&mut rows, window);
+    limit_in_flight(&mut rows);
+    rows
 }
 
-/// Returns, for each record in `window`, the initiating event (a request, a timeout or a fault) at
-/// the start of its causal chain.
-fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
-    let mut roots: Vec<EventId> = Vec::with_capacity(window.records.len());
-    for record in &window.records {
-        let is_initiating = match &record.what {
-            EventKind::Booted
-            | EventKind::Injected(_)
-            | EventKind::Healed(_)
-            | EventKind::Switched { .. } => true,
-            EventKind::Fired { timer } => {
-                record.who.is_some_and(Address::is_node)
-                    || TimerPurpose::of(timer) == Some(TimerPurpose::Arrival)
-            }
-            _ => false,
-        };
-        let cause = record.because.first().map(|because| because.id()).filter(|_| !is_initiating);
-        let known = cause.and_then(|id| window.index_of(id)).and_then(|place| roots.get(place));
-        roots.push(known.copied().or(cause).unwrap_or(record.id));
-    }
-    roots
+/// Returns the index of the row that represents the trace record `id`, or else of the nearest row
+/// that is not minor, preferring an earlier one.
+pub(super) fn find(rows: &[DiagramRow<'_>], id: EventId) -> Option<usize> {
+    rows.iter()
+        .position(|row| row.covers(id))
+        .or_else(|| rows.iter().rposition(|row| !row.is_minor() && row.record <= id))
+        .or_else(|| rows.iter().position(|row| !row.is_minor()))
 }
 
-/// Pairs each message sent in `window` with its delivery or loss.
-pub(super) fn read_message_paths(window: &TraceWindow<'_>) -> Vec<MessagePath> {
-    let mut paths =
-        pair_sends_and_deliveries::read(window.records.iter().copied(), |id| window.record(id));
-    if window.ends_at_present {
-        pair_sends_and_deliveries::due(&mut paths, &window.snapshot.flights);
+/// Adds the local events that deserve a row, including those from before the window.
+fn add_local_events<'a>(
+    rows: &mut Vec<DiagramRow<'a>>,
+    window: &TraceWindow<'a>,
+    history: &StateHistory,
+    roots: &Roots<'_>,
+) {
+    let mut seen = SeenReports::default();
+    for &record in window.records.iter().filter(|record| record.id < window.until) {
+        let priority = row_priority::local_event_priority(record, window, history, &mut seen);
+        if priority > Priority::Minor {
+            rows.push(DiagramRow {
+                at: record.at,
+                record: record.id,
+                root: roots.get(record.id),
+                priority,
+                content: RowContent::LocalEvent(record),
+            });
+        }
     }
-    paths
+
+    for &record in &window.earlier_transitions {
+        rows.push(DiagramRow {
+            at: record.at,
+            record: record.id,
+            root: record.id,
+            priority: Priority::Major,
+            content: RowContent::LocalEvent(record),
+        });
+    }
+}
+
+fn add_annotations<'a>(
+    rows: &mut Vec<DiagramRow<'a>>,
+    window: &'a TraceWindow<'a>,
+    roots: &Roots<'_>,
+) {
+    for annotation in &window.annotations {
+        let Some(record) = window.record(annotation.record_id) else { continue };
+        rows.push(DiagramRow {
+            at: record.at,
+            record: annotation.record_id,
+            root: roots.get(annotation.record_id),
+            priority: Priority::Major,
+            content: RowContent::Annotation(annotation),
+        });
+    }
+}
+
+/// Hides all but `IN_FLIGHT_MAX` of the messages in flight, which are the last of `rows`. Prefers
+/// higher priority, then newer messages.
+fn limit_in_flight(rows: &mut [DiagramRow<'_>]) {
+    let first = rows.partition_point(|row| !row.is_in_flight());
+    let mut in_flight: Vec<&mut DiagramRow<'_>> = rows[first..].iter_mut().collect();
+    in_flight.sort_by_key(|row| Reverse((row.priority, row.record)));
+    for row in in_flight.into_iter().skip(IN_FLIGHT_MAX) {
+        row.priority = Priority::Minor;
+    }
+}
+
+/// The root of each record in a window: the initiating event at the start of its causal chain.
+struct Roots<'a> {
+    window: &'a TraceWindow<'a>,
+    /// Indexed like `window.records`.
+    roots: Vec<EventId>,
+}
+
+impl<'a> Roots<'a> {
+    fn of(window: &'a TraceWindow<'a>) -> Roots<'a> {
+        // A cause precedes its effects in the trace, so its root is known by the time it is needed.
+        let mut known = Roots { window, roots: Vec::with_capacity(window.records.len()) };
+        for record in &window.records {
+            let root = match record.because.first() {
+                Some(cause) if !is_initiating(record) => known.get(cause.id()),
+                _ => record.id,
+            };
+            known.roots.push(root);
+        }
+        known
+    }
+
+    /// Returns the root of a record. A record outside the window is its own root.
+    fn get(&self, id: EventId) -> EventId {
+        let root = self.window.index_of(id).and_then(|index| self.roots.get(index));
+        root.copied().unwrap_or(id)
+    }
+}
+
+/// Returns whether a record starts a causal chain of its own, whatever caused it.
+fn is_initiating(record: &Record) -> bool {
+    match &record.what {
+        EventKind::Booted
+        | EventKind::Injected(_)
+        | EventKind::Healed(_)
+        | EventKind::Switched { .. } => true,
+        // Any timer of a node starts a chain. Of the other timers, only the one that begins a
+        // client's next request (`Arrival`) does, so a retry stays in the chain of its request.
+        EventKind::Fired { timer } => {
+            record.who.is_some_and(Address::is_node)
+                || TimerPurpose::of(timer) == Some(TimerPurpose::Arrival)
+        }
+        _ => false,
+    }
 }
 
 /// Builds the rows for messages, merging each broadcast into one row.
-fn messages<'a>(
+fn message_rows<'a>(
     window: &'a TraceWindow<'a>,
     paths: &'a [MessagePath],
-    root: &dyn Fn(EventId) -> EventId,
+    roots: &Roots<'_>,
 ) -> Vec<DiagramRow<'a>> {
-    let together = |a: &MessagePath, b: &MessagePath| {
-        (a.from, a.sent_at, a.detail.kind) == (b.from, b.sent_at, b.detail.kind)
-            // Merge two sends into one arrow only if their labels match too, because an
-            // equivocating node sends different contents to different receivers.
-            && message_label::word(&a.detail, None) == message_label::word(&b.detail, None)
-    };
-    let lives: Vec<_> =
-        window.records.iter().filter(|it| matches!(it.what, EventKind::Life(_))).collect();
-    let is_late = |path: &&MessagePath| {
-        let took = path.ended_at().unwrap_or(window.snapshot.now).since(path.sent_at);
-        let way = path.sent..path.ended().unwrap_or(window.until);
-        took.0 > 2 * window.latency.0
-            || lives.iter().any(|it| it.who == Some(path.from) && way.contains(&it.id))
-    };
-    let mut diagram_rows = Vec::new();
-    for group in paths.chunk_by(together) {
-        let (first, last) = (group[0], group[group.len() - 1]);
-        let cause = window.record(first.sent).and_then(|sent| sent.because.first());
-        let cause = cause.and_then(|because| window.record(because.id()));
-        let MessageFacts { purpose, tally, .. } =
-            MessageFacts::of(&first.detail, cause.and_then(delivered));
-        // A heartbeat on resuming shows that the node still believes that it leads.
-        let is_stale = purpose == Purpose::Heartbeat
-            && cause.and_then(delivered).is_none()
-            && lives.iter().any(|it| (it.who, it.at) == (Some(first.from), first.sent_at));
-        let mut add = |receivers: &'a [MessagePath], part: Part, late: Vec<EventId>| {
-            let (at, record) = match (receivers, late.is_empty()) {
-                ([MessagePath { end: End::Arrived { at, record }, .. }], true) => (*at, *record),
-                ([MessagePath { end: End::Open { .. }, sent, .. }], true) => {
-                    (window.snapshot.now, *sent)
-                }
-                ([MessagePath { end: End::Lost { at, record, .. }, .. }], _)
-                    if part == Part::Arrival =>
-                {
-                    (*at, *record)
-                }
-                _ => (first.sent_at, last.sent),
-            };
-            let (from, detail, count) = (first.from, first.detail, None);
-            let message =
-                Message { from, detail, purpose, tally, cause, receivers, count, part, late };
-            let unknown = !window.ends_at_present && message.is_in_flight();
-            if record < window.until && !unknown {
-                let priority = if is_stale {
-                    Priority::Major
-                } else {
-                    row_priority::message_priority(&message)
-                };
-                let content = RowContent::Message(message);
-                diagram_rows.push(DiagramRow {
-                    at,
-                    record,
-                    root: root(first.sent),
-                    priority,
-                    content,
-                });
-            }
-        };
-        add(group, Part::Usual, group.iter().filter(is_late).map(|path| path.sent).collect());
-        // One that is still on its way has a track down to the present instead.
-        for path in group.iter().filter(is_late).filter(|path| path.ended().is_some()) {
-            add(std::slice::from_ref(path), Part::Arrival, Vec::new());
+    // The records in which a process crashes, pauses, resumes or restarts.
+    let state_changes: Vec<&Record> = window
+        .records
+        .iter()
+        .copied()
+        .filter(|record| matches!(record.what, EventKind::Life(_)))
+        .collect();
+
+    let mut rows = Vec::new();
+    for receivers in paths.chunk_by(is_same_broadcast) {
+        let sending = Sending::new(window, receivers[0], roots, &state_changes);
+        let late_paths = receivers.iter().filter(|path| is_late(path, window, &state_changes));
+
+        let late_sends = late_paths.clone().map(|path| path.sent).collect();
+        rows.extend(sending.row(receivers, Part::Main, late_sends));
+
+        // Add a row for each late arrival or loss. A late message that is still in flight gets no
+        // second row: it is drawn as a line from its send down to the present.
+        for path in late_paths.filter(|path| path.ended().is_some()) {
+            rows.extend(sending.row(std::slice::from_ref(path), Part::Arrival, Vec::new()));
         }
     }
-    diagram_rows
+    rows
 }
 
-/// The effect of a message on its receiver, used to detect that a quorum was reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Reaction {
-    /// The receiver learns that a value is decided, becomes leader or completes a client's request.
-    Completes,
-    /// The receiver redirects a client to another node.
-    Redirects,
-    /// The receiver sends a message of this kind.
-    Message(&'static str),
-    /// The receiver stores a newer version of a key. Holds the key and the version, whose second
-    /// part is the node that wrote it.
-    Stores(u64, (u64, Address)),
+/// Returns whether two sends are drawn as one arrow. Their labels must match too, because an
+/// equivocating node sends different contents to different receivers.
+fn is_same_broadcast(a: &MessagePath, b: &MessagePath) -> bool {
+    a.from == b.from
+        && a.sent_at == b.sent_at
+        && a.detail.kind == b.detail.kind
+        && message_label::word(&a.detail, None) == message_label::word(&b.detail, None)
 }
 
-/// Returns how each message's receiver reacted to its delivery. The result is indexed like
-/// `window.records`, and only the entries for deliveries are meaningful.
-pub(super) fn reactions(window: &TraceWindow<'_>) -> Vec<Option<Reaction>> {
-    let mut reactions: Vec<Option<Reaction>> = vec![None; window.records.len()];
-    for record in &window.records {
-        let Some(CausalParent::Of(cause)) = record.because.first() else { continue };
-        let Some(place) = window.index_of(*cause) else { continue };
-        let reaction = match &record.what {
-            EventKind::Noted(
-                ProtocolEvent::Decided { .. } | ProtocolEvent::TransactionEnded { .. },
-            ) => Reaction::Completes,
-            EventKind::Noted(ProtocolEvent::Role {
-                role: Role::Leader | Role::Primary, ..
-            }) => Reaction::Completes,
-            EventKind::Client(ClientReport::Returned { .. }) => Reaction::Completes,
-            EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                Reaction::Stores(held.key, held.version)
-            }
-            EventKind::Sent { detail, .. } => match detail.answers() {
-                Some(Outcome::Redirect(_)) => Reaction::Redirects,
-                _ if MessageFacts::of(detail, None).purpose == Purpose::Heartbeat => continue,
-                _ => Reaction::Message(detail.kind.name),
-            },
-            _ => continue,
-        };
-        if reactions[place].is_none() || reaction == Reaction::Completes {
-            reactions[place] = Some(reaction);
-        }
+/// Returns whether a message is slow, or its sender has one of `state_changes` while it is in
+/// flight.
+fn is_late(path: &MessagePath, window: &TraceWindow<'_>, state_changes: &[&Record]) -> bool {
+    let duration = path.ended_at().unwrap_or(window.snapshot.now).since(path.sent_at);
+    if duration.0 > LATE_LATENCY_FACTOR * window.latency.0 {
+        return true;
     }
-    reactions
+    let in_flight = path.sent..path.ended().unwrap_or(window.until);
+    state_changes
+        .iter()
+        .any(|change| change.who == Some(path.from) && in_flight.contains(&change.id))
+}
+
+/// What all the rows of one unicast or broadcast have in common.
+struct Sending<'a> {
+    window: &'a TraceWindow<'a>,
+    /// The path to the first receiver.
+    first: MessagePath,
+    /// The record that caused the send.
+    cause: Option<&'a Record>,
+    root: EventId,
+    purpose: Purpose,
+    tally: Option<Tally>,
+    /// Whether this is a heartbeat that a node sends as it resumes. That shows that the node still
+    /// believes that it is the leader.
+    is_heartbeat_on_resume: bool,
+}
+
+impl<'a> Sending<'a> {
+    fn new(
+        window: &'a TraceWindow<'a>,
+        first: MessagePath,
+        roots: &Roots<'_>,
+        state_changes: &[&Record],
+    ) -> Sending<'a> {
+        let cause = window.record(first.sent).and_then(|send| window.cause_of(send));
+        let in_reply_to = cause.and_then(delivered);
+        let MessageFacts { purpose, tally, .. } = MessageFacts::of(&first.detail, in_reply_to);
+        let is_heartbeat_on_resume = purpose == Purpose::Heartbeat
+            && in_reply_to.is_none()
+            && state_changes
+                .iter()
+                .any(|change| change.who == Some(first.from) && change.at == first.sent_at);
+        let root = roots.get(first.sent);
+        Sending { window, first, cause, root, purpose, tally, is_heartbeat_on_resume }
+    }
+
+    /// Builds the row for one part of the journey to `receivers`. Returns `None` if the row would
+    /// be past the end of the diagram, or if the message's outcome is beyond the records read.
+    fn row(
+        &self,
+        receivers: &'a [MessagePath],
+        part: Part,
+        late_sends: Vec<EventId>,
+    ) -> Option<DiagramRow<'a>> {
+        let message = Message {
+            from: self.first.from,
+            detail: self.first.detail,
+            purpose: self.purpose,
+            tally: self.tally,
+            cause: self.cause,
+            receivers,
+            count: None,
+            part,
+            late_sends,
+        };
+
+        // Choose the row's time, and the record that places it among the other rows:
+        // - A delivered unicast, or the second row of a late message, goes where the message ends.
+        // - A unicast in flight has the current time.
+        // - Any other row (a broadcast, a lost unicast or a late message's send) goes at its last
+        //   send.
+        let (at, record) = match message.unicast_path() {
+            Some(&MessagePath { end: End::Arrived { at, record }, .. }) => (at, record),
+            Some(&MessagePath { end: End::Lost { at, record, .. }, .. })
+                if part == Part::Arrival =>
+            {
+                (at, record)
+            }
+            Some(&MessagePath { end: End::Open { .. }, sent, .. }) => {
+                (self.window.snapshot.now, sent)
+            }
+            _ => (self.first.sent_at, receivers[receivers.len() - 1].sent),
+        };
+        let is_outcome_unknown = !self.window.ends_at_present && message.is_in_flight();
+        if record >= self.window.until || is_outcome_unknown {
+            return None;
+        }
+
+        let priority = if self.is_heartbeat_on_resume {
+            Priority::Major
+        } else {
+            row_priority::message_priority(&message)
+        };
+        Some(DiagramRow {
+            at,
+            record,
+            root: self.root,
+            priority,
+            content: RowContent::Message(message),
+        })
+    }
+}
+
+/// Returns the message that a record delivers, if any.
+const fn delivered(record: &Record) -> Option<&MessageSummary> {
+    match &record.what {
+        EventKind::Delivered { detail, .. } => Some(detail),
+        _ => None,
+    }
 }

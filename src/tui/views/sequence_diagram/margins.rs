@@ -1,11 +1,19 @@
-//! What is written beside the sequence diagram: a time on the left, and a caption on the right.
+//! Draws the margins of the sequence diagram: a time on the left of each row, and a caption on the
+//! right.
+//!
+//! A caption may start with a vote count, with a filled square for each vote received:
+//!
+//! ```text
+//! time     lifelines                 count, caption
+//! 0.644    │    ┃◄──── ack t1 ──│    ■■□ quorum: committed
+//! ```
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::build_rows::{DiagramRow, RowContent};
-use super::captions;
-use super::columns::{Column, Columns};
+use super::captions::{self, Caption};
+use super::columns::{Column, Columns, TIME_WIDTH};
 use super::quorum_counts::QuorumCount;
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
@@ -21,6 +29,7 @@ const SQUARES_MAX: usize = 7;
 /// Two lines of legend that explain how message labels abbreviate a written value, such as `5b`.
 const VALUE_LEGEND: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
 
+/// Draws beside the lifelines. The canvas covers the whole diagram, including both margins.
 pub(super) struct Margins<'a, 'b> {
     pub window: &'a TraceWindow<'a>,
     pub diagram_rows: &'a [DiagramRow<'a>],
@@ -29,41 +38,46 @@ pub(super) struct Margins<'a, 'b> {
 }
 
 impl Margins<'_, '_> {
-    fn captions(&self, y: u16) -> Rect {
-        let (x, right) = (self.columns.area.right() + 1, self.canvas.area.right());
-        Rect::new(x.min(right), y, right.saturating_sub(x), 1)
-    }
-
-    /// Explains abbreviated values above the captions, if there is room.
+    /// Explains abbreviated values above the captions, if there is room. The legend is left out if
+    /// the diagram has no clients or no values, or shows a graph of services.
     pub fn draw_legend(&mut self) {
         let width = VALUE_LEGEND.iter().map(|line| line.width() as u16).max().unwrap_or(0);
-        let at = self.captions(self.canvas.area.y);
+        let area = self.caption_area(self.canvas.area.y);
         let has_values = self.window.shows_values && !is_service_graph(self.window.terminology);
-        let has_clients = self.columns.lifelines.iter().any(|it| matches!(it, Column::Clients(_)));
-        if width <= at.width && has_values && has_clients {
-            for (y, line) in (at.y..).zip(VALUE_LEGEND) {
-                self.canvas.put(at.right() - width, y, line, StyleRole::Muted);
+        let has_clients =
+            self.columns.lifelines.iter().any(|column| matches!(column, Column::Clients(_)));
+        if width <= area.width && has_values && has_clients {
+            for (y, line) in (area.y..).zip(VALUE_LEGEND) {
+                self.canvas.put(area.right() - width, y, line, StyleRole::Muted);
             }
         }
     }
 
+    /// Draws both margins of the line in the screen row `y`.
     pub fn draw(&mut self, line: &Line<'_>, y: u16, is_selected: bool) {
-        let at = self.captions(y);
+        let area = self.caption_area(y);
         match line {
             Line::Blank(_) => {}
             Line::Fold(fold) => {
                 let text = fold.text(self.diagram_rows);
-                let caption = styled_row::clip(&text, at.width.into());
-                self.canvas.put(at.x, y, &caption, StyleRole::Muted);
+                let caption = styled_row::clip(&text, area.width.into());
+                self.canvas.put(area.x, y, &caption, StyleRole::Muted);
             }
             Line::DiagramRow(row) => {
                 self.draw_time(row, y);
-                self.draw_caption(row, at);
+                self.draw_caption(row, area);
             }
         }
         if is_selected {
-            styled_row::select(at, self.canvas.theme, self.canvas.buf);
+            styled_row::select(area, self.canvas.theme, self.canvas.buf);
         }
+    }
+
+    /// Returns the part of the screen row `y` that is to the right of the lifelines.
+    fn caption_area(&self, y: u16) -> Rect {
+        let left = self.columns.area.right() + 1;
+        let right = self.canvas.area.right();
+        Rect::new(left.min(right), y, right.saturating_sub(left), 1)
     }
 
     fn draw_time(&mut self, row: &DiagramRow<'_>, y: u16) {
@@ -71,48 +85,50 @@ impl Margins<'_, '_> {
         if row.is_in_flight() {
             self.canvas.put(left + 1, y, "now", StyleRole::Title);
         } else {
-            let at = format_time(row.at);
-            self.canvas.put(left + 7_u16.saturating_sub(at.len() as u16), y, &at, StyleRole::Muted);
+            let time = format_time(row.at);
+            let padding = (TIME_WIDTH - 1).saturating_sub(time.len() as u16);
+            self.canvas.put(left + padding, y, &time, StyleRole::Muted);
         }
     }
 
-    fn draw_caption(&mut self, row: &DiagramRow<'_>, at: Rect) {
-        let ((style, alternatives), count) = match &row.content {
-            RowContent::Message(message) => {
-                (captions::message_captions(message, self.window), message.count)
+    fn draw_caption(&mut self, row: &DiagramRow<'_>, area: Rect) {
+        let mut x = area.x;
+        if let RowContent::Message(message) = &row.content
+            && let Some(count) = message.count
+        {
+            x = self.draw_count(count, area) + 1;
+        }
+
+        let caption = match &row.content {
+            RowContent::Message(message) => captions::message_caption(message, self.window),
+            RowContent::LocalEvent(record) => captions::local_event_caption(record, self.window),
+            RowContent::Annotation(annotation) => {
+                Caption { style: annotation.style, wordings: annotation.captions.clone() }
             }
-            RowContent::LocalEvent(record) => {
-                let (style, caption) =
-                    captions::local_event_caption(record, self.window.terminology);
-                ((style, vec![self.window.values.rename(&caption)]), None)
-            }
-            RowContent::Annotation(remark) => ((remark.style, remark.captions.clone()), None),
         };
-        let x = count.map_or(at.x, |count| self.draw_count(count, at) + 1);
-        let alternatives = alternatives.iter().map(|caption| self.canvas.theme.tell(caption));
-        let caption = styled_row::first_fit(alternatives, at.right().saturating_sub(x).into());
-        self.canvas.put(x, at.y, &caption, style);
+        let wordings = caption.wordings.iter().map(|wording| self.canvas.theme.tell(wording));
+        let text = styled_row::first_fit(wordings, area.right().saturating_sub(x).into());
+        self.canvas.put(x, area.y, &text, caption.style);
     }
 
-    /// Draws votes or acknowledgements as squares, or as a number if there are many.
-    fn draw_count(&mut self, QuorumCount { received, total, .. }: QuorumCount, at: Rect) -> u16 {
+    /// Draws votes or acknowledgements as squares, or as a number if there are many. Returns the
+    /// screen column after them.
+    fn draw_count(&mut self, count: QuorumCount, area: Rect) -> u16 {
+        let QuorumCount { received, total, .. } = count;
         if total > SQUARES_MAX {
-            return self.canvas.put(
-                at.x,
-                at.y,
-                &format!("{received} of {total}"),
-                StyleRole::Leader,
-            );
+            let text = format!("{received} of {total}");
+            return self.canvas.put(area.x, area.y, &text, StyleRole::Leader);
         }
         let [full, empty] = if self.canvas.theme.ascii { ["#", "."] } else { ["■", "□"] };
-        let x = self.canvas.put(at.x, at.y, &full.repeat(received), StyleRole::Leader);
-        self.canvas.put(x, at.y, &empty.repeat(total.saturating_sub(received)), StyleRole::Border)
+        let x = self.canvas.put(area.x, area.y, &full.repeat(received), StyleRole::Leader);
+        self.canvas.put(x, area.y, &empty.repeat(total.saturating_sub(received)), StyleRole::Border)
     }
 }
 
 /// Formats an instant in seconds, in at most six columns.
 fn format_time(at: Instant) -> String {
-    let (seconds, millis) = (at.0 / 1_000_000, at.0 / 1_000 % 1_000);
+    let seconds = at.0 / 1_000_000;
+    let millis = at.0 / 1_000 % 1_000;
     match seconds {
         ..100 => format!("{seconds}.{millis:03}"),
         100..10_000 => format!("{seconds}.{}", millis / 100),

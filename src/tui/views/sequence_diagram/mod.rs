@@ -1,9 +1,25 @@
 //! The sequence diagram of a running cluster, with a time and a caption beside each row.
 //!
-//! `trace_window` reads part of the trace, `build_rows` turns it into rows, `row_priority` ranks
-//! them, `quorum_counts` counts votes and acknowledgements, and `select_rows` chooses the rows that
-//! fit. `columns` chooses the lifelines, `shapes` hands all that to `widgets::sequence`, and
-//! `margins` writes the times and the `captions`.
+//! ```text
+//!         client        n1 t1        n2 t1        n3 t1
+//!                      leader      follower     follower
+//!   0.000    │            ★            │            │    n1 is leader in term 1
+//!            ┊            ┃            ┊            ┊    635 ms later
+//!   0.635    │─write k2=5►┃            │            │    c1: write k2=5
+//!   0.637   AppendEntries ●───────────►│───────────►│    ■□□ AppendEntries, term 1
+//!   0.644    │            ┃◄────────────── ack t1 ──│    ■■□ quorum: committed
+//! ```
+//!
+//! Each vertical line is a *lifeline*. A *bar* (`┃`) replaces it while its node is in a lasting
+//! state, such as leader or crashed. The line "635 ms later" is a *fold*.
+//!
+//! Each frame is built in these steps:
+//!
+//! 1. `trace_window` reads part of the trace, and `build_rows` turns it into candidate rows.
+//! 2. `row_priority` ranks the rows, and `quorum_counts` counts votes and acknowledgements.
+//! 3. `select_rows` chooses the rows that fit, and collapses the gaps between them into `folds`.
+//! 4. `columns` chooses the lifelines, and `shapes` passes the result to `widgets::sequence`.
+//! 5. `margins` writes the times and the `captions`.
 //!
 //! The diagram keeps no state. It shows the selected event if there is one, and otherwise follows
 //! the run.
@@ -11,6 +27,7 @@
 mod build_rows;
 mod captions;
 mod columns;
+mod folds;
 mod margins;
 mod quorum_counts;
 mod row_priority;
@@ -24,7 +41,7 @@ use columns::{Column, Columns};
 use margins::Margins;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use select_rows::{Line, Page, View};
+use select_rows::{Line, Page, VisibleLines};
 use trace_window::TraceWindow;
 
 use super::lifelines;
@@ -37,17 +54,16 @@ use crate::tui::widgets::sequence::{self, HEADING_ROWS};
 const WIDTH_MIN: u16 = 30;
 
 /// Draws the sequence diagram up to the run's current position, or around the selected event. Less
-/// important rows are collapsed, except those around the record `opened`, which the user has
-/// expanded.
+/// important rows are collapsed, except those around the record `expanded`.
 pub fn draw(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
-    opened: Option<EventId>,
+    expanded: Option<EventId>,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    draw_window(&TraceWindow::read(run, options), options, opened, area, buf, hits);
+    draw_window(&TraceWindow::read(run, options), options, expanded, area, buf, hits);
 }
 
 /// Draws the diagram for a lesson, which is about the order of messages and not their contents.
@@ -65,7 +81,7 @@ pub(crate) fn draw_without_values(
 fn draw_window(
     window: &TraceWindow<'_>,
     options: &ViewOptions<'_>,
-    opened: Option<EventId>,
+    expanded: Option<EventId>,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
@@ -74,48 +90,70 @@ fn draw_window(
     if area.height <= HEADING_ROWS || area.width < WIDTH_MIN {
         return;
     }
+
     let history = window.history();
     let paths = build_rows::read_message_paths(window);
     let diagram_rows = build_rows::build_rows(window, &paths, &history);
-    let rows = usize::from(area.height - HEADING_ROWS);
-    let find = |id: Option<EventId>| id.and_then(|id| build_rows::find(&diagram_rows, id));
-    let (selected, opened) = (find(options.event), find(opened));
-    let page = Page::new(window, &diagram_rows, rows);
-    let View { lines, above, below } = select_rows::view(window, page, selected, opened);
-    let columns = Columns::new(window, &history, &lines, area, options.theme);
-    let selected = selected.map(|place| diagram_rows[place].record);
+    // Convert the ids of the selected and the expanded record to indices into `diagram_rows`.
+    let selected = options.event.and_then(|id| build_rows::find(&diagram_rows, id));
+    let expanded = expanded.and_then(|id| build_rows::find(&diagram_rows, id));
+
+    let page = Page::new(window, &diagram_rows, usize::from(area.height - HEADING_ROWS));
+    let visible = select_rows::visible_lines(window, page, selected, expanded);
+    let columns = Columns::new(window, &history, &visible.lines, area, options.theme);
+
     let canvas = &mut Canvas { buf, theme: options.theme, area };
-    let bars = |index: usize, at: u32| match columns.lifelines[index] {
+    let sequence =
+        shapes::build_sequence(window, &history, &columns, &visible.lines, options.target);
+    let bar_at = |lifeline: usize, at: u32| match columns.lifelines[lifeline] {
         Column::Node(node) => history.lasting(node, EventId(at)).map(lifelines::bar),
         _ => None,
     };
-    let sequence = shapes::read(window, &history, &columns, &lines, options.target);
-    let painting = sequence::Options { has_captions: true, ..sequence::Options::default() };
-    let drawing = sequence.draw(&bars, painting, columns.area, canvas);
-    for (column, name) in columns.lifelines.iter().zip(drawing.names) {
-        if let Some(who) = column.member() {
-            let place = Rect::new(name.x.saturating_sub(2), name.y, name.width + 4, HEADING_ROWS);
-            let target = Selection::Member(who);
-            hits.push(Hit { area: place.intersection(area), pane: Pane::Grid, target });
-        }
-    }
+    let layout = sequence::Options { has_captions: true, ..sequence::Options::default() };
+    let drawing = sequence.draw(&bar_at, layout, columns.area, canvas);
+    add_heading_hits(&columns, &drawing.names, area, hits);
+
     let mut margins = Margins { window, diagram_rows: &diagram_rows, columns: &columns, canvas };
     margins.draw_legend();
+
     // The arrow keys move between clickable regions. Add invisible ones for the events just above
     // and below the visible rows, so that those keys can scroll the diagram.
-    let row = |id: EventId, y: u16, height: u16| Hit {
-        area: Rect { y, height, ..area },
-        pane: Pane::Grid,
-        target: Selection::Record(id),
-    };
-    hits.extend(above.map(|id| row(id, area.y + HEADING_ROWS, 0)));
+    let VisibleLines { lines, above, below } = visible;
+    if let Some(id) = above {
+        hits.push(record_hit(id, Rect { y: area.y + HEADING_ROWS, height: 0, ..area }));
+    }
+    let selected_record = selected.map(|index| diagram_rows[index].record);
     for (index, Rect { y, .. }) in drawing.rows {
-        let (line, id) = (&lines[index], lines[index].record(&diagram_rows, window));
-        let is_selected = matches!(line, Line::DiagramRow(_)) && selected == id;
+        let line = &lines[index];
+        let record = line.record(&diagram_rows, window);
+        let is_selected = matches!(line, Line::DiagramRow(_)) && selected_record == record;
         margins.draw(line, y, is_selected);
+
         // One row can represent several trace records, such as a message's send and its delivery. A
         // click on a row that is already selected must not switch to another of its records.
-        hits.extend(id.map(|id| row(options.event.filter(|_| is_selected).unwrap_or(id), y, 1)));
+        let target = if is_selected { options.event } else { record };
+        if let Some(id) = target {
+            hits.push(record_hit(id, Rect { y, height: 1, ..area }));
+        }
     }
-    hits.extend(below.map(|id| row(id, area.bottom(), 0)));
+    if let Some(id) = below {
+        hits.push(record_hit(id, Rect { y: area.bottom(), height: 0, ..area }));
+    }
+}
+
+/// Makes the heading of each lifeline select its node or client when clicked.
+fn add_heading_hits(columns: &Columns, names: &[Rect], area: Rect, hits: &mut Vec<Hit>) {
+    for (column, name) in columns.lifelines.iter().zip(names) {
+        if let Some(member) = column.member() {
+            // The clickable region extends two columns beyond the name on each side.
+            let heading = Rect::new(name.x.saturating_sub(2), name.y, name.width + 4, HEADING_ROWS);
+            let target = Selection::Member(member);
+            hits.push(Hit { area: heading.intersection(area), pane: Pane::Grid, target });
+        }
+    }
+}
+
+/// Returns a clickable region that selects a trace record.
+const fn record_hit(id: EventId, area: Rect) -> Hit {
+    Hit { area, pane: Pane::Grid, target: Selection::Record(id) }
 }

@@ -1,5 +1,9 @@
 //! Row priorities, which decide which rows of the sequence diagram are collapsed first when space
 //! is short.
+//!
+//! `message_priority` ranks a message by its purpose, which each protocol declares.
+//! `local_event_priority` ranks an event at one node or client, such as a timeout or a crash.
+//! `select_rows` then fills the screen, roughly from the highest priority down.
 
 use super::build_rows::Message;
 use super::trace_window::TraceWindow;
@@ -10,13 +14,16 @@ use crate::sim::client::{CALL, JUDGEMENT, PING, PONG, REPORT};
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CausalParent, ClientReport, EventId, EventKind, Instant, Outcome, ProtocolEvent,
-    Record, Span,
+    Record, Role, Span,
 };
+
+/// Repeated failure detector reports about one node within this interval are shown only once.
+const DEDUP_WINDOW: Span = Span::secs(1);
 
 /// The display priority of a row in the sequence diagram, lowest first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
-    /// Shown only if the user expands the collapsed group that contains the row.
+    /// Hidden, unless the row is the selected one.
     #[default]
     Minor,
     /// Periodic traffic, such as heartbeats and pings.
@@ -41,11 +48,18 @@ pub(super) struct SeenReports {
 }
 
 impl SeenReports {
-    /// Records a failure detector report about a node, and returns whether it is the first of its
-    /// kind about that node within `DEDUP_WINDOW`.
-    fn is_first(&mut self, what: &'static str, of: Address, now: Instant) -> bool {
-        let before = self.reports.insert((what, of), now);
-        before.is_none_or(|before| now.since(before) > DEDUP_WINDOW)
+    /// Records a failure detector report about a node. Returns `priority` if it is the first of its
+    /// kind about that node within `DEDUP_WINDOW`, and `Priority::Minor` if it is a repeat.
+    fn record_report(
+        &mut self,
+        kind: &'static str,
+        node: Address,
+        now: Instant,
+        priority: Priority,
+    ) -> Priority {
+        let previous = self.reports.insert((kind, node), now);
+        let is_repeat = previous.is_some_and(|previous| now.since(previous) <= DEDUP_WINDOW);
+        if is_repeat { Priority::Minor } else { priority }
     }
 }
 
@@ -53,10 +67,12 @@ impl SeenReports {
 pub(super) fn message_priority(message: &Message<'_>) -> Priority {
     let kind = message.detail.kind;
     let is_redirect = matches!(message.detail.answers(), Some(Outcome::Redirect(_)));
+    // Hide redirects, and the traffic of health monitors: probes, reports and verdicts.
     if is_redirect || [&PING, &PONG, &REPORT, &JUDGEMENT].contains(&kind) {
         return Priority::Minor;
     }
     match message.purpose {
+        // A client's request (`CALL`) that is lost is a sign of a problem, whatever its purpose.
         _ if *kind == CALL && message.is_lost() => Priority::Warning,
         Purpose::Background => Priority::Minor,
         Purpose::Heartbeat | Purpose::Ping | Purpose::Upkeep => Priority::Routine,
@@ -65,22 +81,25 @@ pub(super) fn message_priority(message: &Message<'_>) -> Priority {
     }
 }
 
-/// Returns the priority of a local event.
+/// Returns the priority of a local event. Call this in trace order, because it updates `seen`.
 pub(super) fn local_event_priority(
     record: &Record,
     window: &TraceWindow<'_>,
     history: &StateHistory,
-    reported: &mut SeenReports,
+    seen: &mut SeenReports,
 ) -> Priority {
     match &record.what {
+        // A process changed its state, or a mechanism was switched on or off.
         EventKind::Life(_) | EventKind::Switched { .. } => Priority::Major,
+        // A fault corrupted or erased a node's state.
         EventKind::Corrupted { .. } | EventKind::Forgot { .. } => Priority::Major,
+        // Show a timer only if its expiry had an effect, which is then the next record.
         EventKind::Fired { timer }
             if !is_monitor(record) && causes_next_record(record.id, window) =>
         {
             timer_priority(timer)
         }
-        EventKind::Noted(note) => note_priority(note, record, window, history, reported),
+        EventKind::Noted(event) => protocol_event_priority(event, record, window, history, seen),
         EventKind::Client(ClientReport::GaveUp { .. } | ClientReport::Judged { .. }) => {
             Priority::Warning
         }
@@ -101,7 +120,10 @@ const fn is_monitor(record: &Record) -> bool {
 fn timer_priority(timer: &str) -> Priority {
     use TimerPurpose as P;
     match TimerPurpose::of(timer) {
+        // Timers that expire in the course of normal work.
         Some(P::Step | P::PingTimeout | P::Attempt) => Priority::Normal,
+        // Timers whose expiry means that an expected message, or the renewal of a lease, did not
+        // come.
         Some(
             P::Election | P::Silence | P::View | P::Votes | P::Call | P::Lease | P::GrantedLease,
         ) => Priority::Warning,
@@ -114,79 +136,88 @@ fn timer_priority(timer: &str) -> Priority {
 
 /// Returns whether the trace record `id` directly caused the next record in the trace.
 fn causes_next_record(id: EventId, window: &TraceWindow<'_>) -> bool {
-    let next = window.index_of(id).and_then(|place| window.records.get(place + 1));
+    let next = window.index_of(id).and_then(|index| window.records.get(index + 1));
     next.is_some_and(|next| next.because.first() == Some(&CausalParent::Of(id)))
 }
 
-fn note_priority(
-    note: &ProtocolEvent,
+fn protocol_event_priority(
+    event: &ProtocolEvent,
     record: &Record,
     window: &TraceWindow<'_>,
     history: &StateHistory,
-    reported: &mut SeenReports,
+    seen: &mut SeenReports,
 ) -> Priority {
-    let cause = |record: &Record| window.record(record.because.first()?.id());
-    match note {
-        ProtocolEvent::Role { role, .. } => {
-            let led =
-                record.who.is_some_and(|who| history.before(who, record.id).leader_since.is_some());
-            match (led, role.is_alone()) {
-                // A node that is leader from time zero was configured as such. No election took
-                // place, so do not treat it as a major event.
-                (false, true) if record.at.0 == 0 => Priority::Normal,
-                (false, true) | (true, false) => Priority::Major,
-                _ => Priority::Minor,
-            }
-        }
-        ProtocolEvent::Suspects(of) => {
+    match event {
+        ProtocolEvent::Role { role, .. } => role_change_priority(*role, record, history),
+        ProtocolEvent::Suspects(node) => {
             // If a timeout caused this suspicion, hide the suspicion: the diagram already has a row
             // for the timeout.
-            let waited = cause(record).is_some_and(|cause| match cause.what {
-                EventKind::Fired { timer } => timer_priority(timer) == Priority::Warning,
-                _ => false,
-            });
-            if reported.is_first("suspects", *of, record.at) && !waited {
-                Priority::Warning
-            } else {
-                Priority::Minor
-            }
+            let follows_timeout = window.cause_of(record).is_some_and(is_warning_timeout);
+            let priority = if follows_timeout { Priority::Minor } else { Priority::Warning };
+            seen.record_report("suspects", *node, record.at, priority)
         }
-        ProtocolEvent::Buries(of) if reported.is_first("buries", *of, record.at) => Priority::Major,
-        ProtocolEvent::Trusts(of) if reported.is_first("trusts", *of, record.at) => {
-            Priority::Warning
+        // The failure detector declares the node dead.
+        ProtocolEvent::Buries(node) => {
+            seen.record_report("buries", *node, record.at, Priority::Major)
         }
-        ProtocolEvent::Decided { slot, .. } if *slot > reported.highest_decided => {
-            reported.highest_decided = *slot;
+        ProtocolEvent::Trusts(node) => {
+            seen.record_report("trusts", *node, record.at, Priority::Warning)
+        }
+        // Every node decides each log index (`slot`). Consider only the first that does.
+        ProtocolEvent::Decided { slot, .. } if *slot > seen.highest_decided => {
+            seen.highest_decided = *slot;
             // Give the decision its own row only if a broadcast caused it. A broadcast is drawn
             // when it is sent, too early to show the decision. A unicast is drawn on arrival, so
             // its row already shows it.
-            let send = cause(record).and_then(cause);
-            let several = send.is_some_and(|sent| is_broadcast(sent, window));
-            if several { Priority::Normal } else { Priority::Minor }
+            let send = window.cause_of(record).and_then(|delivery| window.cause_of(delivery));
+            let follows_broadcast = send.is_some_and(|send| is_broadcast(send, window));
+            if follows_broadcast { Priority::Normal } else { Priority::Minor }
         }
+        // Proof that a node is Byzantine, a change of service instances, a repair, and the start or
+        // end of an overload, an exhausted connection pool or a degradation.
         ProtocolEvent::Accuses { .. }
         | ProtocolEvent::Overloaded { .. }
         | ProtocolEvent::Taken { .. }
         | ProtocolEvent::Instance(_)
-        | ProtocolEvent::Relieved => Priority::Major,
-        ProtocolEvent::Impaired { .. } | ProtocolEvent::Mended { .. } | ProtocolEvent::Repairs => {
-            Priority::Major
-        }
+        | ProtocolEvent::Relieved
+        | ProtocolEvent::Impaired { .. }
+        | ProtocolEvent::Mended { .. }
+        | ProtocolEvent::Repairs => Priority::Major,
         _ => Priority::Minor,
     }
 }
 
-/// Repeated failure detector reports about one node within this interval are shown only once.
-const DEDUP_WINDOW: Span = Span::secs(1);
+/// Returns the priority of a node's change to `role`. Only gaining or losing leadership matters.
+fn role_change_priority(role: Role, record: &Record, history: &StateHistory) -> Priority {
+    let was_leader =
+        record.who.is_some_and(|node| history.before(node, record.id).leader_since.is_some());
+    // `is_alone` holds for the roles that only one node should have: leader and primary.
+    let is_leader = role.is_alone();
+    if is_leader == was_leader {
+        Priority::Minor
+    } else if is_leader && record.at == Instant::ZERO {
+        // A node that is leader from time zero was configured as such. No election took place, so
+        // do not treat it as a major event.
+        Priority::Normal
+    } else {
+        Priority::Major
+    }
+}
+
+/// Returns whether a record is the expiry of a timer whose row is a warning.
+fn is_warning_timeout(record: &Record) -> bool {
+    matches!(record.what, EventKind::Fired { timer } if timer_priority(timer) == Priority::Warning)
+}
 
 /// Returns whether the sender sent the same kind of message to another receiver at the same
 /// instant.
-fn is_broadcast(sent: &Record, window: &TraceWindow<'_>) -> bool {
-    let EventKind::Sent { detail, .. } = &sent.what else { return false };
-    let beside = [sent.id.0.wrapping_sub(1), sent.id.0 + 1].map(EventId);
-    beside.into_iter().filter_map(|id| window.record(id)).any(|other| {
-        let same =
-            matches!(&other.what, EventKind::Sent { detail: its, .. } if its.kind == detail.kind);
-        same && other.who == sent.who && other.at == sent.at
+fn is_broadcast(send: &Record, window: &TraceWindow<'_>) -> bool {
+    let EventKind::Sent { detail: message, .. } = &send.what else { return false };
+    // A broadcast's sends are consecutive in the trace, so check only the adjacent records.
+    let neighbours = [send.id.0.wrapping_sub(1), send.id.0 + 1].map(EventId);
+    neighbours.into_iter().filter_map(|id| window.record(id)).any(|other| {
+        let is_same_kind =
+            matches!(&other.what, EventKind::Sent { detail, .. } if detail.kind == message.kind);
+        is_same_kind && other.who == send.who && other.at == send.at
     })
 }

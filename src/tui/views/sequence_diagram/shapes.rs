@@ -1,61 +1,126 @@
 //! Turns the chosen lines and lifelines into the plain data that `widgets::sequence` draws.
+//!
+//! Each `Column` becomes a `Lifeline` with its heading. Each `Line` becomes a `Row` with a `Shape`:
+//! an arrow for a message, a mark for a local event, or a fold or a blank. A row has a position in
+//! the trace, from which the widget finds each node's state in that row, and the index of the
+//! lifeline at which it starts. Rows that belong to no lifeline use index 0. `margins` draws the
+//! captions, so only arrows have text here.
 
 use super::build_rows::{DiagramRow, Message, Part, RowContent};
 use super::captions;
 use super::columns::{Column, Columns};
+use super::row_priority::Priority;
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
 use crate::english;
-use crate::lab::trace_queries::exchanges::What;
-use crate::lab::trace_queries::node_states::{Lasting, StateHistory};
+use crate::lab::trace_queries::exchanges::EntryKind;
+use crate::lab::trace_queries::node_states::{LifelineState, StateHistory};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{self as paths, MessagePath};
-use crate::sim::{Address, ClientReport, EventId, EventKind, ProtocolEvent, Record, Role};
+use crate::sim::{Address, ClientReport, EventKind, ProtocolEvent, Record, Role};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::views::{lifelines, message_chart};
-use crate::tui::widgets::sequence::{Emphasis, End, Fate, Leg, Lifeline, Row, Sequence, Shape};
+use crate::tui::widgets::sequence::{
+    Delivery, Emphasis, End, Leg, Lifeline, Row, ScrollKeys, Sequence, Shape,
+};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Heads a node's lifeline as of the end of the diagram. Of the past, only its bar is known.
-fn heading(window: &TraceWindow<'_>, history: &StateHistory, node: Address) -> Lifeline {
-    let standing = window.standing(node);
-    if window.ends_at_present {
-        return lifelines::headed(node.to_string(), standing.as_ref());
+/// Builds the diagram that shows `lines`. The lifeline of the `selected` node is highlighted.
+pub(super) fn build_sequence(
+    window: &TraceWindow<'_>,
+    history: &StateHistory,
+    columns: &Columns,
+    lines: &[Line<'_>],
+    selected: Selection,
+) -> Sequence {
+    let lifelines =
+        columns.lifelines.iter().map(|column| lifeline(window, history, column, selected));
+    let rows = lines.iter().map(|line| match line {
+        Line::DiagramRow(row) => event_row(window, columns, row),
+        Line::Fold(fold) => Row::new(fold.after.0, 0, Shape::Fold, String::new()),
+        Line::Blank(after) => Row::new(after.0, 0, Shape::Blank, String::new()),
+    });
+    Sequence {
+        scroll_keys: ScrollKeys::default(),
+        lifelines: lifelines.collect(),
+        rows: rows.collect(),
+        // The captions spell out what the arrows abbreviate.
+        legend: String::new(),
     }
+}
+
+fn lifeline(
+    window: &TraceWindow<'_>,
+    history: &StateHistory,
+    column: &Column,
+    selected: Selection,
+) -> Lifeline {
+    let mut lifeline = match column {
+        Column::Clients(1) => Lifeline::named("client".to_owned()),
+        Column::Clients(_) => Lifeline::named("clients".to_owned()),
+        Column::Monitors => Lifeline::named("monitor".to_owned()),
+        Column::Node(node) => node_lifeline(window, history, *node),
+        Column::Others(count) => Lifeline::named(english::count(*count, "other")),
+    };
+    if column.member().is_some_and(|member| selected == Selection::Member(member)) {
+        lifeline.style = StyleRole::Selection;
+    }
+    lifeline
+}
+
+/// Returns a node's lifeline, whose heading shows the node's role at the end of the diagram. If
+/// that is in the past, only a lasting state, such as crashed or leader, is known.
+fn node_lifeline(window: &TraceWindow<'_>, history: &StateHistory, node: Address) -> Lifeline {
+    let current_status = window.node_status(node);
+    if window.ends_at_present {
+        return lifelines::with_heading(node.to_string(), current_status.as_ref());
+    }
+
     let plain = Lifeline::named(node.to_string());
-    let Some(state) = history.lasting(node, EventId(window.until.0.saturating_sub(1))) else {
+    let Some(state) = history.lasting(node, window.last_record()) else {
         return plain;
     };
-    let own = standing.map(|it| it.role).filter(|role| role.is_alone());
+    let bar = lifelines::bar(state);
     let role = match state {
-        Lasting::Leads | Lasting::StaleLeader => {
-            window.terminology.role(own.unwrap_or(Role::Leader))
+        LifelineState::Leads | LifelineState::StaleLeader => {
+            // The history says only that the node led. Call it "primary" or "leader" after its
+            // current role if it still leads (`is_alone`), and "leader" otherwise.
+            let leader_role = match current_status {
+                Some(status) if status.role.is_alone() => status.role,
+                _ => Role::Leader,
+            };
+            window.terminology.role(leader_role)
         }
-        _ => lifelines::bar(state).word,
+        _ => bar.word,
     };
-    Lifeline { role: role.to_owned(), role_ink: lifelines::bar(state).ink, ..plain }
+    Lifeline { role: role.to_owned(), role_style: bar.style, ..plain }
 }
 
-/// Returns the mark of a local event. Its caption says what it is.
-const fn mark(record: &Record) -> Shape {
-    match &record.what {
-        EventKind::Life(state) => message_chart::note(What::Life(*state)),
-        EventKind::Fired { .. } => message_chart::note(What::Timeout),
-        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
-            message_chart::note(What::Leads)
+/// Returns the shape of a message, a local event or an annotation. The row is blank if the event
+/// has no lifeline to appear on.
+fn event_row(window: &TraceWindow<'_>, columns: &Columns, source: &DiagramRow<'_>) -> Row {
+    // A message in flight is drawn last, so it gets the position at the end of the diagram.
+    let at = if source.is_in_flight() { window.until.0 } else { source.record.0 };
+    let row = match &source.content {
+        RowContent::Message(message) => arrow(window, columns, at, message),
+        RowContent::LocalEvent(record) => {
+            let lifeline = record.who.and_then(|address| columns.index(address));
+            lifeline.map(|lifeline| Row::new(at, lifeline, mark(record), String::new()))
         }
-        EventKind::Noted(ProtocolEvent::Decided { .. }) => {
-            Shape::Note(Some('✓'), StyleRole::Leader)
+        RowContent::Annotation(annotation) => {
+            let marked =
+                annotation.marked_lifelines.iter().filter_map(|address| columns.index(*address));
+            Some(Row::new(at, 0, Shape::Marks(marked.collect(), annotation.style), String::new()))
         }
-        EventKind::Noted(ProtocolEvent::Suspects(_) | ProtocolEvent::Buries(_)) => {
-            Shape::Note(Some('?'), StyleRole::Title)
-        }
-        EventKind::Client(ClientReport::GaveUp { .. }) => {
-            Shape::Note(Some('╳'), StyleRole::Failure)
-        }
-        _ => Shape::Blank,
-    }
+    };
+
+    let mut row = row.unwrap_or_else(|| Row::new(at, 0, Shape::Blank, String::new()));
+    // Draw routine traffic, such as heartbeats, in the subdued style of past events.
+    let is_routine = source.priority < Priority::Normal;
+    row.emphasis = if is_routine { Emphasis::Past } else { Emphasis::New };
+    row
 }
 
+/// Returns a message's arrow, or `None` if it does not connect two different lifelines.
 fn arrow(
     window: &TraceWindow<'_>,
     columns: &Columns,
@@ -63,73 +128,60 @@ fn arrow(
     message: &Message<'_>,
 ) -> Option<Row> {
     let from = columns.index(message.from)?;
-    let end = |path: &MessagePath| {
-        let fate = match path.end {
-            paths::End::Arrived { .. } => Fate::Arrives,
-            paths::End::Lost { place, .. } => Fate::Dies(message_chart::loss(place)),
-            paths::End::Open { .. } => Fate::InFlight,
-        };
-        let leg = match message.part {
-            Part::Arrival => Leg::Lands(path.sent.0),
-            Part::Usual if message.late.contains(&path.sent) => Leg::Leaves(path.sent.0),
-            Part::Usual => Leg::Whole,
-        };
-        columns.index(path.to).filter(|to| *to != from).map(|to| End { to, fate, leg })
-    };
-    let mut ends: Vec<End> = message.receivers.iter().filter_map(end).collect();
-    // The nodes that have no lifeline of their own share one.
+    let mut ends = Vec::new();
+    for path in message.receivers {
+        if let Some(to) = columns.index(path.to)
+            && to != from
+        {
+            ends.push(arrow_end(message, path, to));
+        }
+    }
+    // Several receivers can share a lifeline, such as "4 others". Merge consecutive arrow ends on
+    // such a lifeline if they have the same outcome.
     ends.dedup_by_key(|end| (end.to, end.fate));
+    if ends.is_empty() {
+        return None;
+    }
+
     let row = Row::new(at, from, Shape::Arrow(ends), String::new());
-    let row = message_chart::labelled(row, captions::label(message, window));
-    Some(row).filter(|row| !row.ends().is_empty())
+    Some(message_chart::with_label(row, captions::label(message, window)))
 }
 
-fn row(window: &TraceWindow<'_>, columns: &Columns, it: &DiagramRow<'_>) -> Row {
-    let at = if it.is_in_flight() { window.until.0 } else { it.record.0 };
-    let plain = |from, shape| Row::new(at, from, shape, String::new());
-    let row = match &it.content {
-        RowContent::Message(message) => arrow(window, columns, at, message),
-        RowContent::LocalEvent(record) => {
-            record.who.and_then(|who| columns.index(who)).map(|from| plain(from, mark(record)))
-        }
-        RowContent::Annotation(remark) => {
-            let marked = remark.marked_lifelines.iter().filter_map(|who| columns.index(*who));
-            Some(plain(0, Shape::Marks(marked.collect(), remark.style)))
-        }
+/// Returns how a message's arrow ends at the lifeline `to`.
+fn arrow_end(message: &Message<'_>, path: &MessagePath, to: usize) -> End {
+    let outcome = match path.end {
+        paths::End::Arrived { .. } => Delivery::Delivered,
+        paths::End::Lost { place, .. } => Delivery::Lost(message_chart::loss(place)),
+        paths::End::Open { .. } => Delivery::InFlight,
     };
-    let row = row.unwrap_or_else(|| plain(0, Shape::Blank));
-    let is_routine = it.priority < super::row_priority::Priority::Normal;
-    Row { emphasis: if is_routine { Emphasis::Past } else { Emphasis::New }, ..row }
+    // A late message has two rows: it leaves in one and lands in the other. The id of its send
+    // tells the widget which two belong together.
+    let leg = match message.part {
+        Part::Arrival => Leg::Lands(path.sent.0),
+        Part::Main if message.late_sends.contains(&path.sent) => Leg::Leaves(path.sent.0),
+        Part::Main => Leg::Whole,
+    };
+    End { to, fate: outcome, leg }
 }
 
-pub(super) fn read(
-    window: &TraceWindow<'_>,
-    history: &StateHistory,
-    columns: &Columns,
-    lines: &[Line<'_>],
-    selected: Selection,
-) -> Sequence {
-    let lifeline = |column: &Column| {
-        let plain = match column {
-            Column::Clients(1) => Lifeline::named("client".to_owned()),
-            Column::Clients(_) => Lifeline::named("clients".to_owned()),
-            Column::Monitors => Lifeline::named("monitor".to_owned()),
-            Column::Node(node) => heading(window, history, *node),
-            Column::Others(left) => Lifeline::named(english::count(*left, "other")),
-        };
-        let is_selected = column.member().is_some_and(|who| selected == Selection::Member(who));
-        Lifeline { ink: if is_selected { StyleRole::Selection } else { plain.ink }, ..plain }
-    };
-    let row = |line: &Line<'_>| match line {
-        Line::DiagramRow(it) => row(window, columns, it),
-        Line::Fold(fold) => Row::new(fold.after.0, 0, Shape::Fold, String::new()),
-        Line::Blank(after) => Row::new(after.0, 0, Shape::Blank, String::new()),
-    };
-    Sequence {
-        scroll_keys: Default::default(),
-        lifelines: columns.lifelines.iter().map(lifeline).collect(),
-        rows: lines.iter().map(row).collect(),
-        // The captions spell out what the arrows abbreviate.
-        legend: String::new(),
+/// Returns the mark of a local event. Its caption says what it is.
+const fn mark(record: &Record) -> Shape {
+    match &record.what {
+        EventKind::Life(state) => message_chart::local_event_shape(EntryKind::ProcessState(*state)),
+        EventKind::Fired { .. } => message_chart::local_event_shape(EntryKind::Timeout),
+        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+            message_chart::local_event_shape(EntryKind::Elected)
+        }
+        EventKind::Noted(ProtocolEvent::Decided { .. }) => {
+            Shape::Note(Some('✓'), StyleRole::Leader)
+        }
+        // The node suspects another, or declares it dead.
+        EventKind::Noted(ProtocolEvent::Suspects(_) | ProtocolEvent::Buries(_)) => {
+            Shape::Note(Some('?'), StyleRole::Title)
+        }
+        EventKind::Client(ClientReport::GaveUp { .. }) => {
+            Shape::Note(Some('╳'), StyleRole::Failure)
+        }
+        _ => Shape::Blank,
     }
 }

@@ -1,15 +1,33 @@
 //! The input of the sequence diagram: a window of trace records and their annotations.
+//!
+//! A trace is too long to read on every frame, so the diagram reads a few thousand consecutive
+//! records. An *annotation* is an extra row that describes a fault, or an oracle's finding.
+//!
+//! A *finding* is a violation of a property, which an oracle (a checker of the run) reported.
+//! `TraceWindow::read` chooses these positions in the trace:
+//!
+//! ```text
+//! 0                first          until           lookahead_end     next
+//! ├────────────────┼──────────────┼───────────────┼─────────────────┤
+//!  only crashes,    drawn as rows  read to learn   not read
+//!  elections and                   the outcome of
+//!  annotations                     messages
+//! ```
+//!
+//! `next` is the run's current position. Unless an older event is selected, `until` equals `next`.
 
 use crate::lab::scenario::facts::Quorum;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::node_states::StateHistory;
-use crate::lab::trace_queries::standing::Standing;
-use crate::lab::{FaultStatus, MilestoneEvent, Session};
+use crate::lab::trace_queries::standing::NodeRole;
+use crate::lab::{Fault, FaultStatus, MilestoneEvent, Session};
 use crate::oracles::{Finding, Severity, Signal, display_names};
-use crate::sim::collections::{SmallMap, Sort};
-use crate::sim::{Address, EventId, EventKind, Instant, Record, Span, Terminology, WorldSnapshot};
+use crate::sim::collections::SmallMap;
+use crate::sim::{
+    Address, EventId, EventKind, FaultId, Instant, Record, Span, Terminology, WorldSnapshot,
+};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -99,7 +117,7 @@ pub(super) struct TraceWindow<'a> {
     pub(super) snapshot: &'a WorldSnapshot,
     /// The protocol's terminology.
     pub(super) terminology: &'static Terminology,
-    /// The longest that the network takes by itself.
+    /// The network's longest latency if there are no faults.
     pub(super) latency: Span,
     /// The protocol's quorum, if it has one.
     pub(super) quorum: Option<Quorum>,
@@ -110,6 +128,7 @@ pub(super) struct TraceWindow<'a> {
     pub(super) chain_records: Vec<EventId>,
     /// Whether labels include the values that are read and written, which need a legend.
     pub(super) shows_values: bool,
+    /// The short names of written values, such as `5b`.
     pub(super) values: ValueNames,
 }
 
@@ -119,17 +138,18 @@ impl<'a> TraceWindow<'a> {
     pub(super) fn read(run: &RunView<'a>, options: &ViewOptions<'_>) -> TraceWindow<'a> {
         let session = run.session;
         let next = session.next_record().0;
-        // End the diagram shortly after the selected event. Round the end down to a multiple of
-        // `START_ALIGNMENT`, so that the diagram does not shift each time the user selects another
-        // row.
-        let after =
-            |id: EventId| id.0.saturating_add(AFTER_SELECTED) / START_ALIGNMENT * START_ALIGNMENT;
-        let selected = options.event.map(after);
-        let until = selected.filter(|until| *until < next).unwrap_or(next);
-        let first = until.saturating_sub(RECORDS_MAX) / START_ALIGNMENT * START_ALIGNMENT;
-        let first = first.max(session.memory_begins().0).min(until);
-        let last = until.saturating_add(LOOKAHEAD_MAX).min(next);
-        let records = (first..last).map_while(|id| session.record(EventId(id))).collect();
+
+        // End the diagram shortly after the selected event. Align the end, so that the diagram does
+        // not shift each time the user selects another row.
+        let until = match options.event {
+            Some(selected) => align_down(selected.0.saturating_add(AFTER_SELECTED)).min(next),
+            None => next,
+        };
+        let oldest_stored = session.memory_begins().0;
+        let first = align_down(until.saturating_sub(RECORDS_MAX)).max(oldest_stored).min(until);
+        let lookahead_end = until.saturating_add(LOOKAHEAD_MAX).min(next);
+        let records = (first..lookahead_end).map_while(|id| session.record(EventId(id))).collect();
+
         let chain = run.chains.first();
         TraceWindow {
             source: RecordSource::Run(session),
@@ -148,38 +168,51 @@ impl<'a> TraceWindow<'a> {
         }
     }
 
+    /// Returns the id of the last record that the diagram can show.
+    pub(super) const fn last_record(&self) -> EventId {
+        EventId(self.until.0.saturating_sub(1))
+    }
+
+    /// Returns how the nodes' states change within the window.
     pub(super) fn history(&self) -> StateHistory {
-        let first = self.records.first().map_or(EventId(0), |record| record.id);
         if let RecordSource::Run(session) = self.source {
-            return StateHistory::between(session, first, EventId(self.until.0.saturating_sub(1)));
+            let first = self.records.first().map_or(EventId(0), |record| record.id);
+            return StateHistory::between(session, first, self.last_record());
         }
         let mut history = StateHistory::default();
-        self.records.iter().for_each(|record| history.observe(record));
+        for record in &self.records {
+            history.observe(record);
+        }
         history
     }
 
-    /// Returns what a node is at the run's current position.
-    pub(super) fn standing(&self, node: Address) -> Option<Standing> {
+    /// Returns a node's process state, role and epoch at the run's current position.
+    pub(super) fn node_status(&self, node: Address) -> Option<NodeRole> {
         match self.source {
-            RecordSource::Run(session) => session.standing_of(self.snapshot, node),
-            RecordSource::List(_) => Standing::of(self.snapshot, self.terminology, node),
+            RecordSource::Run(session) => session.role_of(self.snapshot, node),
+            RecordSource::List(_) => NodeRole::of(self.snapshot, self.terminology, node),
         }
     }
 
     /// Finds a record inside or outside the window.
     pub(super) fn record(&self, id: EventId) -> Option<&'a Record> {
         match self.index_of(id) {
-            Some(place) => Some(self.records[place]),
+            Some(index) => Some(self.records[index]),
             None => self.source.record(id),
         }
+    }
+
+    /// Finds the first causal parent of a record, inside or outside the window.
+    pub(super) fn cause_of(&self, record: &Record) -> Option<&'a Record> {
+        self.record(record.because.first()?.id())
     }
 
     /// Returns the nearest record before `id`. Selecting that record scrolls the diagram up. Skips
     /// `Sent` records, because a message may be drawn further down, where it arrives.
     pub(super) fn before(&self, id: EventId) -> Option<EventId> {
-        let earlier = (0..id.0).rev().take(LOOKBACK_MAX).map(EventId);
-        let mut reported = earlier.filter_map(|id| self.record(id));
-        reported
+        let earlier_ids = (0..id.0).rev().take(LOOKBACK_MAX).map(EventId);
+        earlier_ids
+            .filter_map(|id| self.record(id))
             .find(|record| !matches!(record.what, EventKind::Sent { .. }))
             .map(|record| record.id)
     }
@@ -187,23 +220,36 @@ impl<'a> TraceWindow<'a> {
     /// Returns the index of a record in the window.
     pub(super) fn index_of(&self, id: EventId) -> Option<usize> {
         let first = self.records.first()?.id;
-        let place = id.0.checked_sub(first.0)? as usize;
-        (place < self.records.len()).then_some(place)
+        let index = id.0.checked_sub(first.0)? as usize;
+        (index < self.records.len()).then_some(index)
     }
+}
+
+/// Rounds a record id down to a multiple of `START_ALIGNMENT`.
+const fn align_down(id: u32) -> u32 {
+    id / START_ALIGNMENT * START_ALIGNMENT
 }
 
 /// Finds the last process state changes and elections before a record.
 fn earlier_transitions(session: &Session, first: EventId) -> Vec<&Record> {
     let earlier = session.milestones().rev().skip_while(|milestone| milestone.record >= first);
-    let turns = earlier.take(MILESTONES_MAX).filter(|milestone| match milestone.what {
+    let transitions = earlier.take(MILESTONES_MAX).filter(|milestone| match milestone.what {
         MilestoneEvent::Life(..) => true,
+        // A leader at time zero was configured, not elected.
         MilestoneEvent::Leads { .. } => milestone.at > Instant::ZERO,
         _ => false,
     });
-    turns
+    transitions
         .take(EARLIER_TRANSITIONS_MAX)
         .filter_map(|milestone| session.record(milestone.record))
         .collect()
+}
+
+/// The injection or healing of a fault.
+struct FaultEvent {
+    record: EventId,
+    fault: FaultId,
+    is_heal: bool,
 }
 
 /// Builds the annotations for fault injections, heals and oracle findings from the record `first`
@@ -212,67 +258,122 @@ fn earlier_transitions(session: &Session, first: EventId) -> Vec<&Record> {
 /// A fault from before `first` is also annotated if it is unhealed or among the most recent. So are
 /// the first errors and failures that followed it.
 fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotation> {
-    let session = run.session;
-    let mut remarks: Vec<Annotation> = Vec::new();
-    let fault_events: Vec<_> = session.fates().take_while(|(record, ..)| *record < until).collect();
-    for (place, &(record_id, id, stage)) in fault_events.iter().enumerate() {
-        let Some((fault, now)) = run.faults.iter().find(|(fault, _)| fault.id == id) else {
+    let fault_events: Vec<FaultEvent> = run
+        .session
+        // Every injection and heal so far, oldest first.
+        .fates()
+        .map(|(record, fault, status)| FaultEvent {
+            record,
+            fault,
+            is_heal: status == FaultStatus::Healed,
+        })
+        .take_while(|event| event.record < until)
+        .collect();
+
+    let mut annotations = fault_annotations(run, &fault_events, first);
+    annotations.extend(finding_annotations(run.session, &fault_events, first, until));
+    annotations.sort_by_key(|annotation| annotation.record_id);
+    annotations
+}
+
+fn fault_annotations(
+    run: &RunView<'_>,
+    fault_events: &[FaultEvent],
+    first: EventId,
+) -> Vec<Annotation> {
+    let mut annotations = Vec::new();
+    for (index, event) in fault_events.iter().enumerate() {
+        let Some((fault, status)) = run.faults.iter().find(|(fault, _)| fault.id == event.fault)
+        else {
             continue;
         };
-        let heals = stage == FaultStatus::Healed;
-        let is_unhealed = *now != FaultStatus::Healed && !heals;
+        let is_healed = event.is_heal || *status == FaultStatus::Healed;
+        let is_among_latest = index + RECENT_FAULT_EVENTS >= fault_events.len();
+        let is_old = event.record < first && !is_among_latest;
         // Skip an old fault that has been healed. Also skip a fault that crashes, pauses or
         // restarts a node, because the diagram already has a row for that event.
-        let is_old =
-            record_id < first && !is_unhealed && place + RECENT_FAULT_EVENTS < fault_events.len();
-        if is_old || changes_process_state(session, record_id) {
+        if (is_old && is_healed) || changes_process_state(run.session, event.record) {
             continue;
         }
-        let variant = fault.spec.title();
-        let (captions, style) = if heals {
-            (vec![format!("healed: {variant}"), format!("{id} is healed")], StyleRole::Healed)
-        } else {
-            (
-                vec![
-                    fault_descriptions::describe_with_status(session, fault, *now),
-                    variant.to_owned(),
-                ],
-                StyleRole::Active,
-            )
-        };
-        let marked_lifelines = session.targets_of(id).unwrap_or_default().to_vec();
-        remarks.push(Annotation { record_id, captions, marked_lifelines, style });
+        annotations.push(annotate_fault(run.session, event, fault, *status));
     }
-    let found = session.signals_before(until).take(SIGNALS_MAX).filter_map(Signal::raised);
-    let mut found: Vec<&Finding> =
-        found.filter(|found| !UNANNOTATED.contains(&found.property)).collect();
-    found.retain(|found| {
-        !outage_or_gray_failure::was_plain_outage(session, found.property, found.subject, found.at)
-    });
-    found.reverse();
-    let mut reported: SmallMap<(usize, &str), Instant> = SmallMap::new();
-    for finding in found {
+    annotations
+}
+
+/// Describes an injection or a heal. `status` is the fault's status at the run's current position.
+fn annotate_fault(
+    session: &Session,
+    event: &FaultEvent,
+    fault: &Fault,
+    status: FaultStatus,
+) -> Annotation {
+    let title = fault.spec.title();
+    let captions = if event.is_heal {
+        vec![format!("healed: {title}"), format!("{} is healed", fault.id)]
+    } else {
+        vec![fault_descriptions::describe_with_status(session, fault, status), title.to_owned()]
+    };
+    Annotation {
+        record_id: event.record,
+        captions,
+        marked_lifelines: session.targets_of(fault.id).unwrap_or_default().to_vec(),
+        style: if event.is_heal { StyleRole::Healed } else { StyleRole::Active },
+    }
+}
+
+/// Annotates the findings before `until`, without repeats. Before the record `first`, only the
+/// first violation of each property after each injection or heal is annotated.
+fn finding_annotations(
+    session: &Session,
+    fault_events: &[FaultEvent],
+    first: EventId,
+    until: EventId,
+) -> Vec<Annotation> {
+    let newest_first: Vec<&Finding> = session
+        .signals_before(until)
+        .take(SIGNALS_MAX)
+        .filter_map(Signal::raised)
+        .filter(|finding| deserves_annotation(session, finding))
+        .collect();
+
+    let mut annotations = Vec::new();
+    // When each property was last violated, keyed by the number of fault events before that.
+    let mut last_violated: SmallMap<(usize, &str), Instant> = SmallMap::new();
+    for finding in newest_first.into_iter().rev() {
+        let fault_count = fault_events.partition_point(|event| event.record <= finding.event);
+        let property = canonical_property(finding.property);
+
         // Annotate each property only once per fault, even if many nodes violate it. Annotate it
         // again only within the diagram's range, after `DEDUP_WINDOW` without such a finding.
-        let fault = fault_events.partition_point(|(record, ..)| *record <= finding.event);
-        let what = canonical_property(finding.property);
-        let before = reported.insert((fault, what), finding.at);
-        let is_new = |before| finding.event >= first && finding.at.since(before) >= DEDUP_WINDOW;
-        if before.is_none_or(is_new) {
-            let style = if finding.grade < Severity::Failure {
-                StyleRole::Error
-            } else {
-                StyleRole::Failure
-            };
-            let violation = display_names::for_property(finding.property).violation.to_owned();
-            let captions =
-                vec![fault_descriptions::headline(&session.evidence(finding)), violation];
-            let record_id = finding.event;
-            remarks.push(Annotation { record_id, captions, marked_lifelines: Vec::new(), style });
+        let is_new = match last_violated.insert((fault_count, property), finding.at) {
+            Some(previous) => finding.event >= first && finding.at.since(previous) >= DEDUP_WINDOW,
+            None => true,
+        };
+        if is_new {
+            annotations.push(annotate_finding(session, finding));
         }
     }
-    remarks.order_by_key(|remark| remark.record_id);
-    remarks
+    annotations
+}
+
+/// Returns `false` for a property in `UNANNOTATED`, and for a finding that only reflects that a
+/// node was crashed, paused or partitioned.
+fn deserves_annotation(session: &Session, finding: &Finding) -> bool {
+    let Finding { property, subject, at, .. } = *finding;
+    !UNANNOTATED.contains(&property)
+        && !outage_or_gray_failure::was_plain_outage(session, property, subject, at)
+}
+
+fn annotate_finding(session: &Session, finding: &Finding) -> Annotation {
+    let description = fault_descriptions::headline(&session.evidence(finding));
+    let violation = display_names::for_property(finding.property).violation;
+    let is_failure = finding.grade >= Severity::Failure;
+    Annotation {
+        record_id: finding.event,
+        captions: vec![description, violation.to_owned()],
+        marked_lifelines: Vec::new(),
+        style: if is_failure { StyleRole::Failure } else { StyleRole::Error },
+    }
 }
 
 /// Maps properties that report the same problem to one name, so that the problem is annotated once.
@@ -287,9 +388,9 @@ const fn canonical_property(property: &'static str) -> &'static str {
     }
 }
 
-/// Returns whether a node crashes, pauses, resumes or restarts in one of the two trace records
-/// after `id`.
+/// Returns whether the injection or heal at record `id` crashes, pauses, resumes or restarts a
+/// node. It is taken to do so if one of the next two records is such a change.
 fn changes_process_state(session: &Session, id: EventId) -> bool {
-    let next = (id.0 + 1..=id.0 + 2).filter_map(|id| session.record(EventId(id)));
-    next.into_iter().any(|record| matches!(record.what, EventKind::Life(_)))
+    let mut next_records = (id.0 + 1..=id.0 + 2).filter_map(|id| session.record(EventId(id)));
+    next_records.any(|record| matches!(record.what, EventKind::Life(_)))
 }

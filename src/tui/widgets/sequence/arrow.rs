@@ -1,4 +1,17 @@
-//! A message's arrow, and the track on which a late message runs down to its arrival.
+//! Draws the arrows of a sequence diagram.
+//!
+//! A late message has two rows. On the first it leaves its sender, and on the second it lands. A
+//! dotted *track* joins them, in a column beside the receiver's lifeline:
+//!
+//! ```text
+//! │──── write ────╮ │
+//! │               ┊ │ timeout
+//! │               ╰►│
+//! ```
+//!
+//! A `Row` has one `End` for each receiver, and the end's `Leg` says which of these two rows it is,
+//! or that the message is whole. The *pitch* is the distance between neighbouring lifelines.
+//! Faults, losses and tracks are drawn in `StyleRole::Active`, the colour of an active fault.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +19,7 @@ use ratatui::layout::Rect;
 
 use super::columns::{Columns, PITCH_MAX};
 use super::lines::{Line, Lines};
-use super::{Emphasis, End, Fate, Leg, Painter, Row};
+use super::{Delivery, Emphasis, End, Leg, Painter, Row};
 use crate::tui::widgets::stage::Loss;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -14,181 +27,289 @@ use crate::tui::widgets::theme::StyleRole;
 const LANES_MAX: u16 = 3;
 /// From this distance between lifelines, a message that has not arrived ends well short of one.
 const WIDE_PITCH: u16 = 12;
+/// The cells that a shortened arrow keeps beyond the length of its label.
+const LABEL_SLACK: u16 = 10;
+/// There is room for one track beside a lifeline for each this many columns of pitch.
+const PITCH_PER_LANE: u16 = 5;
 
-struct Track {
-    x: u16,
-    /// The rows at which it begins and ends, if the diagram has them.
-    leaves: Option<usize>,
-    lands: Option<usize>,
-    is_open: bool,
+impl Painter<'_, '_> {
+    /// Draws a message that has travelled `percent` of its way. Returns the place of its label, if
+    /// that is written.
+    pub(super) fn draw_arrow(&mut self, line: &Line, percent: u16) -> Option<Rect> {
+        let row = &self.sequence.rows[line.index];
+        if let Some(end) = row.landing() {
+            self.draw_landing(row, end, line.y);
+            return self.draw_label(line);
+        }
+
+        let sender_x = self.columns.xs[row.from];
+        let length = row.ends().iter().map(|end| self.tip(row, end).abs_diff(sender_x)).max()?;
+        // While the arrow grows, it extends `reach` cells from the sender. Its label appears only
+        // once the head has passed it.
+        let reach = (length * percent / 100).max(1);
+        self.draw_shaft(row, line.y, reach);
+        self.draw_heads(row, line.y, reach);
+        if percent < 100 && !self.has_passed_label(line, reach) {
+            return None;
+        }
+        self.draw_label(line)
+    }
+
+    /// Returns the column in which the line to one receiver stops.
+    pub(super) fn tip(&self, row: &Row, end: &End) -> u16 {
+        if let Leg::Leaves(id) | Leg::Lands(id) = end.leg {
+            return self.tracks.by_id[&id].x;
+        }
+
+        let from = self.columns.xs[row.from];
+        let to = self.columns.xs[end.to];
+        let pitch = self.columns.pitch;
+        // A message that has not arrived stops this many cells before its receiver: more if the
+        // lifelines are far apart.
+        let undelivered_gap = if self.sequence.lifelines[end.to].is_near_next {
+            1
+        } else if pitch >= WIDE_PITCH {
+            3
+        } else {
+            2
+        };
+        match end.fate {
+            Delivery::Delivered | Delivery::Lost(Loss::AtReceiver) => short_of(from, to, 1),
+            Delivery::Lost(Loss::AtSender) => short_of(to, from, 2),
+            // With room to spare, a message that the network loses ends as much as half a pitch
+            // early, provided that its arrow stays long enough for the label.
+            Delivery::Lost(_) if pitch > PITCH_MAX => {
+                let label_room = (row.text.len() + row.details.len()).min(100) as u16 + LABEL_SLACK;
+                let spare = from.abs_diff(to).saturating_sub(label_room);
+                short_of(from, to, spare.clamp(undelivered_gap, pitch / 2))
+            }
+            Delivery::Lost(_) | Delivery::InFlight | Delivery::Held => {
+                short_of(from, to, undelivered_gap)
+            }
+        }
+    }
+
+    /// Draws the lines up to `reach` cells from the sender.
+    fn draw_shaft(&mut self, row: &Row, y: u16, reach: u16) {
+        let sender_x = self.columns.xs[row.from];
+        let in_front = self.lifelines_in_front(row);
+        for end in row.ends() {
+            let is_waiting = end.leg == Leg::Whole && is_pending(end);
+            let glyph = if is_waiting { '╌' } else { '─' };
+            let tip = self.tip(row, end);
+            for x in sender_x.min(tip)..=sender_x.max(tip) {
+                // A track passes in front too, so that it can be followed.
+                if x.abs_diff(sender_x) <= reach && !in_front.contains(&x) && !self.is_track(x, y) {
+                    self.glyph(x, y, glyph, line_style(row));
+                }
+            }
+        }
+    }
+
+    /// Lists the columns of the lifelines that an arrow passes behind: those of its sender and its
+    /// receivers, and those of nodes in a lasting state such as crashed.
+    fn lifelines_in_front(&self, row: &Row) -> Vec<u16> {
+        let mut xs = Vec::new();
+        for (lifeline, &x) in self.columns.xs.iter().enumerate() {
+            if lifeline == row.from
+                || row.is_sent_to(lifeline)
+                || self.bar(lifeline, row.at).is_some()
+            {
+                xs.push(x);
+            }
+        }
+        xs
+    }
+
+    fn is_track(&self, x: u16, y: u16) -> bool {
+        let is_dotted = matches!(self.canvas.symbol(x, y), "┊" | ":");
+        is_dotted && !self.columns.xs.contains(&x)
+    }
+
+    /// Draws the head of each line, at most `reach` cells from the sender. A broadcast also gets a dot
+    /// on its sender.
+    fn draw_heads(&mut self, row: &Row, y: u16, reach: u16) {
+        let sender_x = self.columns.xs[row.from];
+        let tips: Vec<u16> = row.ends().iter().map(|end| self.tip(row, end)).collect();
+        for (end, &tip) in row.ends().iter().zip(&tips) {
+            let goes_right = end.to > row.from;
+            if tip.abs_diff(sender_x) > reach {
+                let x = if goes_right { sender_x + reach } else { sender_x - reach };
+                self.glyph(x, y, arrowhead(goes_right), line_style(row));
+                continue;
+            }
+
+            let head = Head::of(row, end);
+            // If a track branches off a line that goes on to a further receiver, draw a junction.
+            let line_continues =
+                tips.iter().any(|&other| if goes_right { other > tip } else { other < tip });
+            let is_junction = line_continues && matches!(end.leg, Leg::Leaves(_));
+            self.glyph(tip, y, if is_junction { '┬' } else { head.glyph }, head.style);
+        }
+
+        if tips.len() > 1 {
+            self.glyph(sender_x, y, '●', line_style(row));
+        }
+    }
+
+    /// Draws the end of a track. It turns towards the receiver if the message got that far.
+    fn draw_landing(&mut self, row: &Row, end: &End, y: u16) {
+        let track_x = self.tip(row, end);
+        let head = Head::of(row, end);
+        let reaches_receiver =
+            matches!(end.fate, Delivery::Delivered | Delivery::Lost(Loss::AtReceiver));
+        if !reaches_receiver {
+            self.glyph(track_x, y, head.glyph, head.style);
+            return;
+        }
+
+        let head_x = short_of(track_x, self.columns.xs[end.to], 1);
+        for x in track_x.min(head_x)..=track_x.max(head_x) {
+            self.glyph(x, y, '─', StyleRole::Active);
+        }
+        let corner = if head_x > track_x { '╰' } else { '╯' };
+        self.glyph(track_x, y, corner, StyleRole::Active);
+        self.glyph(head_x, y, head.glyph, StyleRole::Active);
+    }
+
+    pub(super) fn draw_tracks(&mut self, lines: &Lines) {
+        for track in self.tracks.by_id.values() {
+            for y in lines.y(track.first_row) + 1..lines.y(track.last_row) {
+                self.glyph(track.x, y, '┊', StyleRole::Active);
+            }
+        }
+    }
 }
 
-pub(super) struct Tracks(BTreeMap<u32, Track>);
+/// The last cell of an arrow.
+struct Head {
+    glyph: char,
+    style: StyleRole,
+}
+
+impl Head {
+    fn of(row: &Row, end: &End) -> Head {
+        let goes_right = end.to > row.from;
+        let glyph = match (end.leg, end.fate) {
+            (Leg::Leaves(_), _) if goes_right => '╮',
+            (Leg::Leaves(_), _) => '╭',
+            (_, Delivery::Lost(_)) => '╳',
+            (_, Delivery::Held) => '‖',
+            (Leg::Lands(_), Delivery::InFlight) => '▼',
+            (_, Delivery::Delivered | Delivery::InFlight) => {
+                let is_past = row.emphasis == Emphasis::Past;
+                let style = if is_past { StyleRole::Muted } else { StyleRole::Text };
+                return Head { glyph: arrowhead(goes_right), style };
+            }
+        };
+        Head { glyph, style: StyleRole::Active }
+    }
+}
+
+const fn arrowhead(goes_right: bool) -> char {
+    if goes_right { '►' } else { '◄' }
+}
+
+fn line_style(row: &Row) -> StyleRole {
+    if row.emphasis == Emphasis::Past { StyleRole::Border } else { StyleRole::Text }
+}
+
+/// Returns whether a message has neither arrived nor been lost yet.
+const fn is_pending(end: &End) -> bool {
+    matches!(end.fate, Delivery::InFlight | Delivery::Held)
+}
 
 /// Returns the column that is `cells` short of `to`, on the way from `from`.
 const fn short_of(from: u16, to: u16, cells: u16) -> u16 {
     if to > from { to - cells } else { to + cells }
 }
 
+pub(super) struct Tracks {
+    by_id: BTreeMap<u32, Track>,
+}
+
+struct Track {
+    x: u16,
+    first_row: usize,
+    last_row: usize,
+}
+
 impl Tracks {
-    pub fn lay(rows: &[Row], columns: &Columns) -> Tracks {
-        let mut all: Vec<(u32, (u16, u16), Track)> = Vec::new();
-        for (index, row) in rows.iter().enumerate() {
-            for end in row.ends() {
-                let (Leg::Leaves(id) | Leg::Lands(id)) = end.leg else { continue };
-                let place = all.iter().rposition(|it| it.0 == id).unwrap_or_else(|| {
-                    let is_open = matches!(end.fate, Fate::InFlight | Fate::Held);
-                    let track = Track { x: 0, leaves: None, lands: None, is_open };
-                    all.push((id, (columns.xs[row.from], columns.xs[end.to]), track));
-                    all.len() - 1
+    /// Gives each late message the column nearest its receiver that no other track is using.
+    pub fn new(rows: &[Row], columns: &Columns) -> Tracks {
+        let lanes = (columns.pitch / PITCH_PER_LANE).clamp(1, LANES_MAX);
+        let mut last_row_in_column: BTreeMap<u16, usize> = BTreeMap::new();
+        let mut by_id = BTreeMap::new();
+        for message in late_messages(rows) {
+            let first_row = message.first_row();
+            let last_row = message.last_row();
+            // Lane 0 is two cells from the lifeline, which leaves one for the arrowhead.
+            let lane_x =
+                |lane| short_of(columns.xs[message.from], columns.xs[message.to], 2 + lane);
+            let x = (0..lanes)
+                .map(lane_x)
+                .find(|x| last_row_in_column.get(x).is_none_or(|taken| *taken < first_row))
+                .unwrap_or(lane_x(lanes - 1));
+
+            let taken_until = last_row_in_column.entry(x).or_default();
+            *taken_until = last_row.max(*taken_until);
+            by_id.insert(message.track_id, Track { x, first_row, last_row });
+        }
+        Tracks { by_id }
+    }
+}
+
+struct LateMessage {
+    track_id: u32,
+    from: usize,
+    to: usize,
+    /// The rows at which it leaves and lands, if the diagram has them.
+    leaves: Option<usize>,
+    lands: Option<usize>,
+    is_pending: bool,
+}
+
+impl LateMessage {
+    /// Without the departure, the track begins at the row before the arrival.
+    fn first_row(&self) -> usize {
+        self.leaves.unwrap_or(self.lands.unwrap_or(0).saturating_sub(1))
+    }
+
+    /// Without the arrival, the track runs to the next row, or to the end if the message is pending.
+    fn last_row(&self) -> usize {
+        match self.lands {
+            Some(row) => row,
+            None if self.is_pending => usize::MAX,
+            None => self.first_row() + 1,
+        }
+    }
+}
+
+/// Pairs the two rows of each late message, in the order of their first appearance.
+fn late_messages(rows: &[Row]) -> Vec<LateMessage> {
+    let mut messages: Vec<LateMessage> = Vec::new();
+    for (row_index, row) in rows.iter().enumerate() {
+        for end in row.ends() {
+            let (Leg::Leaves(track_id) | Leg::Lands(track_id)) = end.leg else { continue };
+            let known = messages.iter().rposition(|message| message.track_id == track_id);
+            let index = known.unwrap_or(messages.len());
+            if known.is_none() {
+                messages.push(LateMessage {
+                    track_id,
+                    from: row.from,
+                    to: end.to,
+                    leaves: None,
+                    lands: None,
+                    is_pending: is_pending(end),
                 });
-                match end.leg {
-                    Leg::Leaves(_) => all[place].2.leaves = Some(index),
-                    _ => all[place].2.lands = Some(index),
-                }
             }
-        }
-        let lanes = (columns.pitch / 5).clamp(1, LANES_MAX);
-        // The row up to which each column is taken.
-        let (mut taken, mut tracks) = (BTreeMap::<u16, usize>::new(), BTreeMap::new());
-        for (id, (from, to), track) in all {
-            let (first, last) = track.rows();
-            let mut xs = (0..lanes).map(|lane| short_of(from, to, 2 + lane));
-            let free = xs.find(|x| taken.get(x).is_none_or(|until| *until < first));
-            let x = free.unwrap_or(short_of(from, to, 1 + lanes));
-            let until = taken.entry(x).or_default();
-            *until = last.max(*until);
-            tracks.insert(id, Track { x, ..track });
-        }
-        Tracks(tracks)
-    }
-}
 
-impl Track {
-    /// Returns its first and last row. Without its other end, it runs as far as the next row.
-    fn rows(&self) -> (usize, usize) {
-        match (self.leaves, self.lands) {
-            (Some(first), Some(last)) => (first, last),
-            (Some(first), None) => (first, if self.is_open { usize::MAX } else { first + 1 }),
-            (None, last) => (last.unwrap_or(0).saturating_sub(1), last.unwrap_or(0)),
-        }
-    }
-}
-
-impl Painter<'_, '_> {
-    /// Returns the column in which an end's line stops.
-    pub(super) fn tip(&self, row: &Row, end: &End) -> u16 {
-        let (from, to) = (self.columns.xs[row.from], self.columns.xs[end.to]);
-        let gap = match self.columns.pitch {
-            _ if self.sequence.lifelines[end.to].is_near_next => 1,
-            WIDE_PITCH.. => 3,
-            _ => 2,
-        };
-        match (end.leg, end.fate) {
-            (Leg::Leaves(id) | Leg::Lands(id), _) => self.tracks.0[&id].x,
-            (_, Fate::Arrives | Fate::Dies(Loss::AtReceiver)) => short_of(from, to, 1),
-            (_, Fate::Dies(Loss::AtSender)) => short_of(to, from, 2),
-            // With room to spare, a message that the network loses ends half-way.
-            (_, Fate::Dies(_)) if self.columns.pitch > PITCH_MAX => {
-                let label = (row.text.len() + row.details.len()).min(100) as u16 + 10;
-                let spare = from.abs_diff(to).saturating_sub(label);
-                short_of(from, to, spare.clamp(gap, self.columns.pitch / 2))
-            }
-            _ => short_of(from, to, gap),
-        }
-    }
-
-    pub(super) fn draw_tracks(&mut self, lines: &Lines) {
-        for track in self.tracks.0.values() {
-            let (first, last) = track.rows();
-            for y in lines.y(first) + 1..lines.y(last) {
-                self.glyph(track.x, y, '┊', StyleRole::Active);
+            if matches!(end.leg, Leg::Leaves(_)) {
+                messages[index].leaves = Some(row_index);
+            } else {
+                messages[index].lands = Some(row_index);
             }
         }
     }
-
-    fn is_track(&self, x: u16, y: u16) -> bool {
-        let glyph = self.canvas.buf.cell((x, y)).map_or("", |it| it.symbol());
-        ["┊", ":"].contains(&glyph) && !self.columns.xs.contains(&x)
-    }
-
-    fn head(row: &Row, end: &End) -> (char, StyleRole) {
-        let ink = if row.emphasis == Emphasis::Past { StyleRole::Muted } else { StyleRole::Text };
-        match (end.leg, end.fate) {
-            (Leg::Leaves(_), _) => (if end.to > row.from { '╮' } else { '╭' }, StyleRole::Active),
-            (_, Fate::Dies(_)) => ('╳', StyleRole::Active),
-            (_, Fate::Held) => ('‖', StyleRole::Active),
-            (Leg::Lands(_), Fate::InFlight) => ('▼', StyleRole::Active),
-            (_, Fate::Arrives | Fate::InFlight) => (if end.to > row.from { '►' } else { '◄' }, ink),
-        }
-    }
-
-    fn draw_landing(&mut self, row: &Row, end: &End, y: u16) {
-        let (x, (head, ink)) = (self.tip(row, end), Painter::head(row, end));
-        if !matches!(end.fate, Fate::Arrives | Fate::Dies(Loss::AtReceiver)) {
-            return self.glyph(x, y, head, ink);
-        }
-        let last = short_of(x, self.columns.xs[end.to], 1);
-        for x in x.min(last)..=x.max(last) {
-            self.glyph(x, y, '─', StyleRole::Active);
-        }
-        self.glyph(x, y, if last > x { '╰' } else { '╯' }, StyleRole::Active);
-        self.glyph(last, y, head, StyleRole::Active);
-    }
-
-    /// Draws the line up to `reach` cells from the sender. It passes behind bars and receivers.
-    fn draw_shaft(&mut self, row: &Row, y: u16, reach: u16) {
-        let from = self.columns.xs[row.from];
-        let ink = if row.emphasis == Emphasis::Past { StyleRole::Border } else { StyleRole::Text };
-        let is_kept = |(index, _): &(usize, &u16)| {
-            *index == row.from
-                || row.ends().iter().any(|it| it.to == *index)
-                || (self.bars)(*index, row.at).is_some()
-        };
-        let kept: Vec<u16> =
-            self.columns.xs.iter().enumerate().filter(is_kept).map(|(_, x)| *x).collect();
-        let tips: Vec<u16> = row.ends().iter().map(|end| self.tip(row, end)).collect();
-        for (end, tip) in row.ends().iter().zip(&tips) {
-            let is_waiting =
-                end.leg == Leg::Whole && matches!(end.fate, Fate::InFlight | Fate::Held);
-            for x in (from.min(*tip)..=from.max(*tip)).filter(|x| x.abs_diff(from) <= reach) {
-                // A track passes in front, so that it can be followed.
-                if !kept.contains(&x) && !self.is_track(x, y) {
-                    self.glyph(x, y, if is_waiting { '╌' } else { '─' }, ink);
-                }
-            }
-        }
-        for (end, tip) in row.ends().iter().zip(&tips) {
-            let is_right = end.to > row.from;
-            let goes_on = tips.iter().any(|other| if is_right { other > tip } else { other < tip });
-            match Painter::head(row, end) {
-                _ if tip.abs_diff(from) > reach => {
-                    let x = if is_right { from + reach } else { from - reach };
-                    self.glyph(x, y, if is_right { '►' } else { '◄' }, ink);
-                }
-                ('╮' | '╭', ink) if goes_on => self.glyph(*tip, y, '┬', ink),
-                (head, ink) => self.glyph(*tip, y, head, ink),
-            }
-        }
-        if tips.len() > 1 {
-            self.glyph(from, y, '●', ink);
-        }
-    }
-
-    /// Returns the place of the message's name, if it is written.
-    pub(super) fn draw_arrow(&mut self, line: &Line, percent: u16) -> Option<Rect> {
-        let row = &self.sequence.rows[line.index];
-        let from = self.columns.xs[row.from];
-        if let [end @ End { leg: Leg::Lands(_), .. }] = row.ends() {
-            self.draw_landing(row, end, line.y);
-        } else {
-            let whole = row.ends().iter().map(|end| self.tip(row, end).abs_diff(from)).max()?;
-            let reach = (whole * percent / 100).max(1);
-            self.draw_shaft(row, line.y, reach);
-            if percent < 100 && !self.is_label_within(line, reach) {
-                return None;
-            }
-        }
-        self.draw_label(line)
-    }
+    messages
 }

@@ -1,17 +1,31 @@
-//! The places of the lifelines, and their headings.
+//! Places the lifelines of a sequence diagram, and draws their headings.
+//!
+//! The *pitch* is the distance between two neighbouring lifelines. A heading has two rows, for a
+//! node's name, its role and its *epoch*: its term, view or ballot.
+//!
+//! ```text
+//!       n1              n2              n3
+//! leader, term 2     follower        follower
+//!       │               │               │
+//! <left><---- pitch ---><---- pitch ---><right>
+//! ```
+//!
+//! The left and right margins hold the notes beside the outer lifelines, and the *overhang*: the
+//! part of a heading that sticks out beyond its lifeline.
 
 use ratatui::layout::Rect;
 
-use super::{HEADING_ROWS, Lifeline, Options, Sequence, Shape, joined, width};
+use super::{HEADING_ROWS, Lifeline, NoteMargins, Options, Sequence, Shape, joined, width};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 const PITCH_MIN: u16 = 4;
-/// The distance between lifelines at which most labels fit. Margins get only what is left then.
+/// The pitch at which most labels fit. Margins get only what is left then.
 const PITCH_USUAL: u16 = 19;
-/// The distance at which a short label, such as `heartbeat`, still fits.
+/// The pitch at which a short label, such as `heartbeat`, still fits.
 const PITCH_TIGHT: u16 = 11;
 pub(super) const PITCH_MAX: u16 = 32;
+/// The largest pitch of a diagram that is the whole page.
 const PITCH_FILLING: u16 = 52;
 /// The distance between two lifelines that exchange no messages.
 pub(crate) const PITCH_NEAR: u16 = 5;
@@ -19,8 +33,11 @@ pub(crate) const PITCH_NEAR: u16 = 5;
 const OVERHANG_MAX: u16 = 9;
 /// The same, where captions take much of the width.
 const OVERHANG_NARROW: u16 = 3;
+/// The most columns that are kept for a name.
+const NAME_WIDTH_MAX: u16 = 40;
 
 pub(super) struct Columns {
+    /// The column of each lifeline.
     pub xs: Vec<u16>,
     pub pitch: u16,
 }
@@ -34,135 +51,240 @@ enum Form {
     RoleBesideName,
     /// `n1 t2` above `leader`.
     EpochBesideName,
-    /// `n1` above one of the two.
+    /// `n1` above either the role or the epoch.
     Short,
 }
 
-fn epoch(lifeline: &Lifeline) -> String {
-    lifeline.epoch.map(|(word, number)| format!("{word} {number}")).unwrap_or_default()
-}
-
-/// Abbreviates the epoch as narrow arrows do.
-fn short_epoch(lifeline: &Lifeline) -> String {
-    let short = |(word, number): (&str, u64)| format!("{word:.1}{number}");
-    lifeline.epoch.map(short).unwrap_or_default()
-}
-
-/// Returns the column at which text starts that is centred on `x`, as far as `area` allows.
-fn centred(x: u16, wide: u16, area: Rect) -> u16 {
-    x.saturating_sub(wide / 2).min(area.right().saturating_sub(wide)).max(area.x)
-}
-
 impl Columns {
-    /// Returns `None` if the lifelines do not fit.
+    /// Chooses the margins, and divides the remaining width evenly between the lifelines. Returns
+    /// `None` if they do not fit.
     pub fn new(sequence: &Sequence, options: Options, canvas: &Canvas<'_>) -> Option<Columns> {
-        let (lifelines, area) = (&sequence.lifelines, canvas.area);
-        let close = lifelines.windows(2).filter(|it| it[0].is_near_next).flatten();
-        let pitch_near =
-            close.map(|it| width(&it.name, canvas).min(40) + 1).fold(PITCH_NEAR, u16::max);
-        let near = lifelines.iter().filter(|it| it.is_near_next).count().min(100) as u16;
-        let (first, count) =
-            (lifelines.first()?, (lifelines.len().min(1_000) as u16).saturating_sub(near).max(1));
-        let room = area.width.saturating_sub(near * pitch_near);
-        let overhang = (room / (2 * count))
-            .clamp(2, if options.has_captions { OVERHANG_NARROW } else { OVERHANG_MAX });
-        let is_bare = first.role.is_empty() && first.epoch.is_none();
-        let half_name = width(&first.name, canvas).min(40) / 2;
-        let mut sides = [if is_bare { half_name.clamp(1, overhang) } else { overhang }, overhang];
-        let gaps = (count - 1).max(1);
-        let mut spare = room.saturating_sub(sides[0] + sides[1] + 1 + gaps * PITCH_USUAL);
-        for side in [1, 0] {
-            let more = options.margins[side].saturating_sub(sides[side]).min(spare);
-            sides[side] += more;
-            spare -= more;
+        let lifelines = &sequence.lifelines;
+        let area = canvas.area;
+        let first = lifelines.first()?;
+
+        // Lifelines that are near their neighbour take a fixed width. The others share the rest.
+        let near_pitch = near_pitch(lifelines, canvas);
+        let near_count =
+            lifelines.iter().filter(|lifeline| lifeline.is_near_next).count().min(100) as u16;
+        let spread_count = (lifelines.len().min(1_000) as u16).saturating_sub(near_count).max(1);
+        let room = area.width.saturating_sub(near_count * near_pitch);
+
+        // Each margin starts as half of one lifeline's share of the width.
+        let overhang_max = if options.has_captions { OVERHANG_NARROW } else { OVERHANG_MAX };
+        let overhang = (room / (2 * spread_count)).clamp(2, overhang_max);
+        let mut widths =
+            Widths { room, gaps: (spread_count - 1).max(1), left: overhang, right: overhang };
+        let first_has_only_name = first.role.is_empty() && first.epoch.is_none();
+        if first_has_only_name {
+            widths.left = (name_width(first, canvas) / 2).clamp(1, overhang);
         }
-        // A note of the last lifeline that fits on neither side would cover its neighbour.
-        let notes = sequence
-            .rows
-            .iter()
-            .filter(|it| it.from + 1 == lifelines.len() && matches!(it.shape, Shape::Note(..)));
-        let note = notes.map(|it| width(&it.text, canvas) + 1).max().unwrap_or(0);
-        let pitch_with = |right: u16| room.saturating_sub(sides[0] + right + 1) / gaps;
-        if options.fills
-            && note > sides[1]
-            && note + 2 > pitch_with(sides[1])
-            && pitch_with(note) >= PITCH_TIGHT
-        {
-            sides[1] = note;
-        }
-        let between = room.saturating_sub(sides[0] + sides[1] + 1);
-        let pitch = (between / gaps).min(if options.fills { PITCH_FILLING } else { PITCH_MAX });
+        widths.widen_margins(options.margins);
         if options.fills {
-            sides[0] += (between - pitch * gaps) / 2;
+            widths.make_room_for_note(widest_note_of_last(sequence, canvas));
         }
-        let step = |x: &mut u16, it: &Lifeline| {
-            let gap = if it.is_near_next { pitch_near } else { pitch };
-            Some(std::mem::replace(x, x.saturating_add(gap)))
-        };
-        let xs = lifelines.iter().scan(area.x + sides[0], step).collect();
-        (pitch >= PITCH_MIN && area.height > HEADING_ROWS).then_some(Columns { xs, pitch })
+
+        let pitch = widths.pitch().min(if options.fills { PITCH_FILLING } else { PITCH_MAX });
+        if pitch < PITCH_MIN || area.height <= HEADING_ROWS {
+            return None;
+        }
+
+        let mut x = area.x + widths.left;
+        if options.fills {
+            // Centre the diagram.
+            x += (widths.between_margins() - pitch * widths.gaps) / 2;
+        }
+        let mut xs = Vec::new();
+        for lifeline in lifelines {
+            xs.push(x);
+            x = x.saturating_add(if lifeline.is_near_next { near_pitch } else { pitch });
+        }
+        Some(Columns { xs, pitch })
     }
 
-    fn form(&self, lifelines: &[Lifeline], canvas: &Canvas<'_>) -> Form {
-        let all_fit = |gap: u16, text: fn(&Lifeline) -> String| {
-            let span = |(it, x): (&Lifeline, &u16)| {
-                let wide = width(&text(it), canvas);
-                let left = centred(*x, wide, canvas.area);
-                (wide > 0).then_some(left..left + wide)
-            };
-            let spans: Vec<_> = lifelines.iter().zip(&self.xs).filter_map(span).collect();
-            spans.windows(2).all(|pair| pair[0].end + gap <= pair[1].start)
-        };
-        let has_epochs = lifelines.iter().any(|it| it.epoch.is_some());
-        if all_fit(2, |it| joined(&it.role, ", ", &epoch(it))) {
+    /// Draws the headings, and returns the place of each name.
+    pub fn draw_headings(&self, lifelines: &[Lifeline], canvas: &mut Canvas<'_>) -> Vec<Rect> {
+        let form = self.choose_form(lifelines, canvas);
+        let area = canvas.area;
+        let mut names = Vec::new();
+        let mut first_free_x = area.x;
+        for (lifeline, &x) in lifelines.iter().zip(&self.xs) {
+            names.push(draw_name(lifeline, x, form, canvas));
+
+            // Write the first wording that fits. It may move right to clear the previous heading,
+            // but must not begin to the right of its own lifeline.
+            for text in second_row_wordings(lifeline, form) {
+                let text_width = width(&text, canvas);
+                let left = centred(x, text_width, area).max(first_free_x);
+                let fits = text_width < self.second_row_limit(lifeline, form)
+                    && left <= x
+                    && left + text_width <= area.right();
+                if text_width > 0 && fits {
+                    first_free_x = canvas.put(left, area.y + 1, &text, lifeline.role_style) + 1;
+                    break;
+                }
+            }
+        }
+        names
+    }
+
+    /// Returns the fullest form in which no two headings collide.
+    fn choose_form(&self, lifelines: &[Lifeline], canvas: &Canvas<'_>) -> Form {
+        let has_epochs = lifelines.iter().any(|lifeline| lifeline.epoch.is_some());
+        if self.all_fit(lifelines, role_and_epoch, 2, canvas) {
             Form::Whole
-        } else if has_epochs && all_fit(2, |it| joined(&it.name, " ", &it.role)) {
+        } else if has_epochs && self.all_fit(lifelines, name_and_role, 2, canvas) {
             Form::RoleBesideName
-        } else if has_epochs && all_fit(1, |it| joined(&it.name, " ", &short_epoch(it))) {
+        } else if has_epochs && self.all_fit(lifelines, name_and_short_epoch, 1, canvas) {
             Form::EpochBesideName
         } else {
             Form::Short
         }
     }
 
-    /// Returns the place of each name.
-    pub fn draw_headings(&self, lifelines: &[Lifeline], canvas: &mut Canvas<'_>) -> Vec<Rect> {
-        let (form, area) = (self.form(lifelines, canvas), canvas.area);
-        let (mut names, mut free) = (Vec::new(), area.x);
-        for (it, x) in lifelines.iter().zip(self.xs.iter().copied()) {
-            let beside = match form {
-                Form::RoleBesideName => it.role.clone(),
-                Form::EpochBesideName => short_epoch(it),
-                Form::Whole | Form::Short => String::new(),
-            };
-            let left = centred(x, width(&joined(&it.name, " ", &beside), canvas), area);
-            let end = canvas.put(left, area.y, &it.name, it.ink);
-            canvas.put(end + 1, area.y, &beside, it.role_ink);
-            names.push(Rect::new(left, area.y, end - left, 1));
-
-            let is_notable = it.role_ink != StyleRole::Muted;
-            let wordings = match form {
-                Form::Whole => [joined(&it.role, ", ", &epoch(it)), epoch(it)],
-                Form::RoleBesideName => [epoch(it), String::new()],
-                Form::EpochBesideName => [it.role.clone(), String::new()],
-                Form::Short if is_notable => [it.role.clone(), epoch(it)],
-                Form::Short => [epoch(it), it.role.clone()],
-            };
-            // A notable role is rare, so it may take some of its neighbours' room.
-            let room = match form {
-                Form::EpochBesideName | Form::Short => self.pitch + if is_notable { 2 } else { 0 },
-                _ => u16::MAX,
-            };
-            let place = |text: &String| {
-                let wide = width(text, canvas);
-                let left = centred(x, wide, area).max(free);
-                let fits = wide < room && left <= x && left + wide <= area.right();
-                (fits && wide > 0).then(|| (left, text.clone()))
-            };
-            if let Some((left, text)) = wordings.iter().find_map(place) {
-                free = canvas.put(left, area.y + 1, &text, it.role_ink) + 1;
+    /// Returns whether a text can be centred on each lifeline, with `gap` columns between them.
+    fn all_fit(
+        &self,
+        lifelines: &[Lifeline],
+        text_of: fn(&Lifeline) -> String,
+        gap: u16,
+        canvas: &Canvas<'_>,
+    ) -> bool {
+        let mut first_free_x = 0;
+        for (lifeline, &x) in lifelines.iter().zip(&self.xs) {
+            let text_width = width(&text_of(lifeline), canvas);
+            if text_width == 0 {
+                continue;
             }
+            let left = centred(x, text_width, canvas.area);
+            if left < first_free_x {
+                return false;
+            }
+            first_free_x = left + text_width + gap;
         }
-        names
+        true
     }
+
+    /// Returns the width that the second row of a heading must stay below.
+    fn second_row_limit(&self, lifeline: &Lifeline, form: Form) -> u16 {
+        match form {
+            Form::Whole | Form::RoleBesideName => u16::MAX,
+            // A notable role is rare, so it may take some of its neighbours' room.
+            Form::EpochBesideName | Form::Short if has_notable_role(lifeline) => self.pitch + 2,
+            Form::EpochBesideName | Form::Short => self.pitch,
+        }
+    }
+}
+
+/// How `room` columns are divided between two margins and the gaps between the lifelines.
+#[derive(Clone, Copy)]
+struct Widths {
+    room: u16,
+    /// The number of gaps.
+    gaps: u16,
+    left: u16,
+    right: u16,
+}
+
+impl Widths {
+    /// Returns the distance from the first lifeline to the last, whose own column is the `+ 1`.
+    const fn between_margins(self) -> u16 {
+        self.room.saturating_sub(self.left + self.right + 1)
+    }
+
+    const fn pitch(self) -> u16 {
+        self.between_margins() / self.gaps
+    }
+
+    /// Widens the margins with what the usual pitch does not need, the right one first.
+    fn widen_margins(&mut self, wanted: NoteMargins) {
+        let spare = self.between_margins().saturating_sub(self.gaps * PITCH_USUAL);
+        let more_right = wanted.right.saturating_sub(self.right).min(spare);
+        let more_left = wanted.left.saturating_sub(self.left).min(spare - more_right);
+        self.right += more_right;
+        self.left += more_left;
+    }
+
+    /// Widens the right margin for a note of the last lifeline. If the note fitted on neither side
+    /// of its lifeline, it would cover the neighbour.
+    const fn make_room_for_note(&mut self, note_width: u16) {
+        let fits = note_width <= self.right || note_width + 2 <= self.pitch();
+        let widened = Widths { right: note_width, ..*self };
+        if !fits && widened.pitch() >= PITCH_TIGHT {
+            *self = widened;
+        }
+    }
+}
+
+/// Returns the distance between lifelines that are near each other. Their names must not touch.
+fn near_pitch(lifelines: &[Lifeline], canvas: &Canvas<'_>) -> u16 {
+    let near_lifelines = lifelines.windows(2).filter(|pair| pair[0].is_near_next).flatten();
+    near_lifelines.map(|lifeline| name_width(lifeline, canvas) + 1).fold(PITCH_NEAR, u16::max)
+}
+
+fn widest_note_of_last(sequence: &Sequence, canvas: &Canvas<'_>) -> u16 {
+    let last = sequence.lifelines.len() - 1;
+    let notes =
+        sequence.rows.iter().filter(|row| row.from == last && matches!(row.shape, Shape::Note(..)));
+    notes.map(|note| width(&note.text, canvas) + 1).max().unwrap_or(0)
+}
+
+fn name_width(lifeline: &Lifeline, canvas: &Canvas<'_>) -> u16 {
+    width(&lifeline.name, canvas).min(NAME_WIDTH_MAX)
+}
+
+/// Draws the first row of a heading, and returns the place of the name.
+fn draw_name(lifeline: &Lifeline, x: u16, form: Form, canvas: &mut Canvas<'_>) -> Rect {
+    let area = canvas.area;
+    let suffix = match form {
+        Form::RoleBesideName => lifeline.role.clone(),
+        Form::EpochBesideName => short_epoch(lifeline),
+        Form::Whole | Form::Short => String::new(),
+    };
+    let left = centred(x, width(&joined(&lifeline.name, " ", &suffix), canvas), area);
+    let name_end = canvas.put(left, area.y, &lifeline.name, lifeline.style);
+    canvas.put(name_end + 1, area.y, &suffix, lifeline.role_style);
+    Rect::new(left, area.y, name_end - left, 1)
+}
+
+/// Lists the first and second choice for the second row of a heading. Either may be empty.
+fn second_row_wordings(lifeline: &Lifeline, form: Form) -> [String; 2] {
+    match form {
+        Form::Whole => [role_and_epoch(lifeline), epoch(lifeline)],
+        Form::RoleBesideName => [epoch(lifeline), String::new()],
+        Form::EpochBesideName => [lifeline.role.clone(), String::new()],
+        Form::Short if has_notable_role(lifeline) => [lifeline.role.clone(), epoch(lifeline)],
+        Form::Short => [epoch(lifeline), lifeline.role.clone()],
+    }
+}
+
+/// Returns whether a role is highlighted rather than muted.
+fn has_notable_role(lifeline: &Lifeline) -> bool {
+    lifeline.role_style != StyleRole::Muted
+}
+
+fn role_and_epoch(lifeline: &Lifeline) -> String {
+    joined(&lifeline.role, ", ", &epoch(lifeline))
+}
+
+fn name_and_role(lifeline: &Lifeline) -> String {
+    joined(&lifeline.name, " ", &lifeline.role)
+}
+
+fn name_and_short_epoch(lifeline: &Lifeline) -> String {
+    joined(&lifeline.name, " ", &short_epoch(lifeline))
+}
+
+fn epoch(lifeline: &Lifeline) -> String {
+    lifeline.epoch.map(|(word, number)| format!("{word} {number}")).unwrap_or_default()
+}
+
+/// Abbreviates the epoch as narrow arrows do: `t2`.
+fn short_epoch(lifeline: &Lifeline) -> String {
+    lifeline.epoch.map(|(word, number)| format!("{word:.1}{number}")).unwrap_or_default()
+}
+
+/// Returns the first column of text that is centred on `x`, as far as `area` allows.
+fn centred(x: u16, text_width: u16, area: Rect) -> u16 {
+    x.saturating_sub(text_width / 2).min(area.right().saturating_sub(text_width)).max(area.x)
 }

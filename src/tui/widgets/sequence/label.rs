@@ -1,218 +1,321 @@
-//! The place of a message's words. They are never shortened, so that a message has one name.
+//! Places and draws the label of a message in a sequence diagram.
+//!
+//! A label goes on its arrow if it fits, or else beside the arrow, or else on a line of its own
+//! above it. It is never clipped, so that a message always has the same name.
+//!
+//! ```text
+//! on the arrow      beside it          above it
+//!                                      │ RequestVote
+//! │── ack ───►│     │───►│ commit      │───►│
+//! ```
+//!
+//! A `Row` is one message, with an `End` for each receiver. A late message has a second row, its
+//! *landing*, at which it arrives. A *caption* is a sentence that the caller writes beside a row.
+//! The *pitch* is the distance between neighbouring lifelines.
 
 use std::ops::Range;
 
+use itertools::Itertools;
 use ratatui::layout::Rect;
 
 use super::lines::Line;
-use super::{Emphasis, End, Fate, Leg, Painter, Row, Spacing, joined, width};
-use crate::sim::collections::Sort;
+use super::{Delivery, Emphasis, End, Leg, Painter, Row, Spacing, joined, width};
 use crate::tui::widgets::stage::Loss;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The cells of line that are left between the sender and the words, if there is room.
+/// The cells of line that are left between the sender and the label, if there is room.
 const LEAD: u16 = 2;
-
 /// From this distance between lifelines, terms and ballots are spelt out.
-const WHOLE_FROM: u16 = 26;
-/// From this height, words take a line of their own rather than stand far from their sender.
-const ROOMY_FROM: u16 = 17;
+const SPELT_OUT_FROM_PITCH: u16 = 26;
+/// From this height, a label takes a line of its own rather than be far from its sender.
+const ROOMY_FROM_HEIGHT: u16 = 17;
 
-#[derive(Clone, Copy, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "independent choices")]
-pub(super) struct Place {
-    x: u16,
-    /// Whether a blank cell at each end sets the words off.
-    is_padded: bool,
-    is_on_arrow: bool,
-    /// Whether they have a line of their own above the arrow.
-    pub is_above: bool,
-    /// Whether only the text is written, because a caption has the details.
-    is_text_only: bool,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Position {
+    OnArrow,
+    Beside,
+    Above,
 }
 
-/// A run of cells in which words can stand.
+/// Where and how a label is written.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Place {
+    x: u16,
+    pub position: Position,
+    /// Whether it has a blank cell at each end.
+    is_padded: bool,
+    /// Whether the message's details are left out, because a caption has them.
+    omits_details: bool,
+}
+
+/// A run of cells that can hold a label.
 struct Stretch {
     cells: Range<u16>,
-    /// Whether the words keep to its left end.
-    is_from_left: bool,
-    is_on_arrow: bool,
+    /// Whether the label keeps to its left end, rather than its right.
+    is_left_aligned: bool,
 }
 
 impl Stretch {
-    fn place(&self, wide: u16) -> Option<Place> {
-        let spare = (self.cells.len() as u16).checked_sub(wide)?;
-        // Some of the line must remain, or only an arrowhead would.
-        let is_padded = spare >= 3 || !self.is_on_arrow;
-        let lead = match spare {
-            _ if !self.is_on_arrow => 0,
-            0..=2 => spare.min(1),
-            _ => 1 + ((spare - 1) / 2).min(LEAD),
-        };
-        let x =
-            if self.is_from_left { self.cells.start + lead } else { self.cells.end - lead - wide };
-        Some(Place {
-            x,
-            is_padded,
-            is_on_arrow: self.is_on_arrow,
-            is_above: false,
-            is_text_only: false,
-        })
+    /// Places a label in a stretch that is part of the arrow.
+    fn place_on_arrow(&self, label_width: u16) -> Option<Place> {
+        let spare = (self.cells.len() as u16).checked_sub(label_width)?;
+        // Pad the label with a blank at each end only if a cell of the line still remains. A padded
+        // label is inset by its blank and up to `LEAD` cells of line.
+        let is_padded = spare >= 3;
+        let inset = if is_padded { 1 + ((spare - 1) / 2).min(LEAD) } else { spare.min(1) };
+        let x = self.aligned(label_width, inset);
+        Some(Place { x, position: Position::OnArrow, is_padded, omits_details: false })
     }
-}
 
-/// Says what a message is doing, if it has not ended.
-fn state(row: &Row) -> &'static str {
-    match row.ends() {
-        [End { leg: Leg::Leaves(_), .. }] => "",
-        [End { fate: Fate::InFlight, .. }] => "in flight",
-        [End { fate: Fate::Held, .. }] => "held",
-        _ => "",
+    /// Places a label in a stretch that is beside the arrow.
+    fn place_beside(&self, label_width: u16) -> Option<Place> {
+        if usize::from(label_width) > self.cells.len() {
+            return None;
+        }
+        let x = self.aligned(label_width, 0);
+        Some(Place { x, position: Position::Beside, is_padded: true, omits_details: false })
     }
-}
 
-fn is_landing(row: &Row) -> bool {
-    matches!(row.ends(), [End { leg: Leg::Lands(_), .. }])
+    const fn aligned(&self, label_width: u16, inset: u16) -> u16 {
+        if self.is_left_aligned {
+            self.cells.start + inset
+        } else {
+            self.cells.end - inset - label_width
+        }
+    }
+
+    fn distance_to(&self, x: u16) -> u16 {
+        self.cells.start.abs_diff(x).min(self.cells.end.abs_diff(x))
+    }
 }
 
 impl Painter<'_, '_> {
-    pub(super) const fn is_compact(&self) -> bool {
-        self.columns.pitch < WHOLE_FROM
-    }
-
-    /// Returns a message's words. Beside its arrow, they also say what that would.
-    fn words(&self, row: &Row, is_on_arrow: bool) -> String {
-        let compact = row.compact.clone().filter(|_| self.is_compact());
-        let mut words = compact.unwrap_or_else(|| joined(&row.text, ", ", &row.details));
-        if is_landing(row) && self.sequence.lifelines.len() > 2 {
-            words = format!("{words}, from {}", self.sequence.lifelines[row.from].name);
+    /// Finds the place for a row's label, if the row is a message. With captions, each row has only
+    /// one line, so there may be no place.
+    pub(super) fn place_label(&self, index: usize, has_captions: bool) -> Option<Place> {
+        let row = &self.sequence.rows[index];
+        if row.ends().is_empty() {
+            return None;
         }
-        joined(&words, ", ", if is_on_arrow { "" } else { state(row) })
+        if let Some(place) = self.find_on_arrow(row, &self.label(row)) {
+            return Some(place);
+        }
+        if has_captions {
+            return self.place_without_details(index);
+        }
+
+        let label_width = width(&self.label_with_status(row), self.canvas);
+        Some(self.find_beside(index, label_width).unwrap_or(self.place_above(row, label_width)))
     }
 
-    /// Lists the parts of the arrow between its heads, from the sender on, and then its two sides.
-    fn stretches(&self, index: usize) -> Vec<Stretch> {
-        let (row, area) = (&self.sequence.rows[index], self.canvas.area);
-        let from = self.columns.xs[row.from];
+    fn find_on_arrow(&self, row: &Row, label: &str) -> Option<Place> {
+        let label_width = width(label, self.canvas);
+        self.stretches_on_arrow(row).iter().find_map(|stretch| stretch.place_on_arrow(label_width))
+    }
+
+    fn place_without_details(&self, index: usize) -> Option<Place> {
+        let row = &self.sequence.rows[index];
+        let text_width = width(&row.text, self.canvas);
+        let place = self.find_on_arrow(row, &row.text).or_else(|| {
+            self.stretches_beside(index).iter().find_map(|side| side.place_beside(text_width))
+        })?;
+        Some(Place { omits_details: true, ..place })
+    }
+
+    fn find_beside(&self, index: usize, label_width: u16) -> Option<Place> {
+        let row = &self.sequence.rows[index];
+        let sides = self.stretches_beside(index);
+        let prefers_above = self.canvas.area.height >= ROOMY_FROM_HEIGHT && row.landing().is_none();
+        if !prefers_above {
+            return sides.iter().find_map(|side| side.place_beside(label_width));
+        }
+
+        // A label at the far end of an arrow, or over a third lifeline, seems to belong to the node
+        // there. With height to spare, it goes above the arrow instead.
+        let sender_x = self.columns.xs[row.from];
+        let is_unsent = row.ends().iter().all(|end| end.fate == Delivery::Lost(Loss::AtSender));
+        // The side must begin next to the sender, or next to the cross of an unsent message, which
+        // is two cells further on.
+        let distance_max = if is_unsent { 4 } else { 2 };
+        let fits_between_lifelines = label_width + 2 <= self.columns.pitch;
+        sides
+            .iter()
+            .filter(|side| side.distance_to(sender_x) <= distance_max)
+            .filter_map(|side| side.place_beside(label_width))
+            .find(|place| fits_between_lifelines || !self.covers_lifeline(place.x, label_width))
+    }
+
+    fn covers_lifeline(&self, left: u16, label_width: u16) -> bool {
+        self.columns.xs.iter().any(|x| (left..left + label_width).contains(x))
+    }
+
+    fn place_above(&self, row: &Row, label_width: u16) -> Place {
+        let area = self.canvas.area;
+        let sender_x = self.columns.xs[row.from];
+        let wanted_x =
+            if goes_right(row) { sender_x + 2 } else { sender_x.saturating_sub(label_width + 1) };
+        let x = wanted_x.min(area.right().saturating_sub(label_width)).max(area.x);
+        Place { x, position: Position::Above, is_padded: true, omits_details: false }
+    }
+
+    /// Lists the parts of an arrow between its sender, its heads and its receivers, nearest to the
+    /// sender first. The arrival of a late message has none.
+    fn stretches_on_arrow(&self, row: &Row) -> Vec<Stretch> {
+        if row.landing().is_some() {
+            return Vec::new();
+        }
+        let sender_x = self.columns.xs[row.from];
         let tips = row.ends().iter().map(|end| self.tip(row, end));
-        let receivers = row.ends().iter().map(|end| self.columns.xs[end.to]);
-        let is_landing = is_landing(row);
-        let mut stops: Vec<u16> = tips.clone().chain(receivers).collect();
-        stops.extend((!is_landing).then_some(from));
+        let leftmost = tips.clone().fold(sender_x, u16::min);
+        let rightmost = tips.fold(sender_x, u16::max);
+
+        let mut stretches = Vec::new();
+        for (left, right) in self.stops(row).into_iter().tuple_windows() {
+            if leftmost <= left && right <= rightmost {
+                stretches
+                    .push(Stretch { cells: left + 1..right, is_left_aligned: left >= sender_x });
+            }
+        }
+        stretches.sort_by_key(|stretch| stretch.distance_to(sender_x));
+        stretches
+    }
+
+    /// Lists the free space on each side of a row's arrow, best first.
+    fn stretches_beside(&self, index: usize) -> Vec<Stretch> {
+        let row = &self.sequence.rows[index];
+        let area = self.canvas.area;
+        let mut sides = Vec::new();
+
+        // A message that never leaves has its label just beyond its cross.
+        if let [end @ End { fate: Delivery::Lost(Loss::AtSender), leg: Leg::Whole, .. }] =
+            row.ends()
+        {
+            let cross_x = self.tip(row, end);
+            let receiver_x = self.columns.xs[end.to];
+            let cells = cross_x.min(receiver_x) + 2..cross_x.max(receiver_x) - 1;
+            sides.push(Stretch { cells, is_left_aligned: receiver_x > cross_x });
+        }
+
+        let stops = self.stops(row);
+        let leftmost = stops[0];
+        let rightmost = stops[stops.len() - 1];
+        let left = Stretch { cells: area.x..leftmost.saturating_sub(1), is_left_aligned: false };
+        let right = Stretch { cells: rightmost + 2..area.right(), is_left_aligned: true };
+
+        let next_row = self.sequence.rows.get(index + 1);
+        let has_note_on_right = next_row.is_some_and(|next| next.spacing == Spacing::SameLine);
+        // A late message comes from its sender's side, so that is where its label belongs.
+        let lands_from_left = row.landing().is_some() && self.columns.xs[row.from] < leftmost;
+        if has_note_on_right {
+            sides.push(left);
+        } else if lands_from_left {
+            sides.extend([left, right]);
+        } else {
+            sides.extend([right, left]);
+        }
+        sides
+    }
+
+    /// Lists the columns of an arrow's heads, its receivers and its sender, from the left. The arrival
+    /// of a late message does not include the sender.
+    fn stops(&self, row: &Row) -> Vec<u16> {
+        let mut stops = Vec::new();
+        for end in row.ends() {
+            stops.extend([self.tip(row, end), self.columns.xs[end.to]]);
+        }
+        if row.landing().is_none() {
+            stops.push(self.columns.xs[row.from]);
+        }
         stops.sort_unstable();
-        let drawn = tips.clone().fold(from, u16::min)..tips.fold(from, u16::max);
-        let mut all: Vec<Stretch> = stops
-            .windows(2)
-            .filter(|it| !is_landing && drawn.start <= it[0] && it[1] <= drawn.end)
-            .map(|it| Stretch {
-                cells: it[0] + 1..it[1],
-                is_from_left: it[0] >= from,
-                is_on_arrow: true,
-            })
-            .collect();
-        all.order_by_key(|it| it.cells.start.abs_diff(from).min(it.cells.end.abs_diff(from)));
-
-        let (first, last) = (stops[0], stops[stops.len() - 1]);
-        let next = self.sequence.rows.get(index + 1);
-        let is_right_free = next.is_none_or(|it| it.spacing != Spacing::SameLine);
-        let side = |cells, is_from_left| Stretch { cells, is_from_left, is_on_arrow: false };
-        let mut sides = vec![side(area.x..first.saturating_sub(1), false)];
-        if is_right_free {
-            // A late message comes from its sender's side, so that is where its words belong.
-            let place = usize::from(is_landing && from < first);
-            sides.insert(place, side(last + 2..area.right(), true));
-        }
-        // A message that never leaves has its name just beyond its cross.
-        if let [end @ End { fate: Fate::Dies(Loss::AtSender), leg: Leg::Whole, .. }] = row.ends() {
-            let (tip, to) = (self.tip(row, end), self.columns.xs[end.to]);
-            let cells = if to > tip { tip + 2..to - 1 } else { to + 2..tip - 1 };
-            sides.insert(0, side(cells, to > tip));
-        }
-        all.extend(sides);
-        all
+        stops
     }
 
-    /// Finds the place for the words of a message. If it `may_grow`, there always is one.
-    pub(super) fn place(&self, index: usize, may_grow: bool) -> Option<Place> {
-        let row = Some(&self.sequence.rows[index]).filter(|it| !it.ends().is_empty())?;
-        let stretches = self.stretches(index);
-        let find = |words: &str, is_on_arrow: bool| {
-            let mut wanted = stretches.iter().filter(|it| it.is_on_arrow == is_on_arrow);
-            wanted.find_map(|it| it.place(width(words, self.canvas)))
-        };
-        let on_arrow = find(&self.words(row, true), true);
-        if !may_grow {
-            let text_only = || find(&row.text, true).or_else(|| find(&row.text, false));
-            return on_arrow.or_else(|| text_only().map(|it| Place { is_text_only: true, ..it }));
-        }
-        // Words at the far end of an arrow seem to belong to the node there. With height to
-        // spare, they go above it.
-        let from = self.columns.xs[row.from];
-        let is_unsent = row.ends().iter().all(|it| it.fate == Fate::Dies(Loss::AtSender));
-        let is_near = |it: &Stretch| {
-            it.cells.start.abs_diff(from).min(it.cells.end.abs_diff(from))
-                <= if is_unsent { 4 } else { 2 }
-        };
-        let is_strict = self.canvas.area.height >= ROOMY_FROM && !is_landing(row);
-        let mut sides =
-            stretches.iter().filter(|it| !it.is_on_arrow && (!is_strict || is_near(it)));
-        let wide = width(&self.words(row, false), self.canvas);
-        // Over a third lifeline they would too.
-        let is_clear = |place: &Place| {
-            !is_strict
-                || wide + 2 <= self.columns.pitch
-                || self.columns.xs.iter().all(|x| !(place.x..place.x + wide).contains(x))
-        };
-        on_arrow.or_else(|| sides.find_map(|it| it.place(wide).filter(is_clear))).or_else(|| {
-            let area = self.canvas.area;
-            let goes_right = row.ends().iter().any(|end| end.to > row.from);
-            let x = if goes_right { from + 2 } else { from.saturating_sub(wide + 1) };
-            let x = x.min(area.right().saturating_sub(wide)).max(area.x);
-            Some(Place {
-                x,
-                is_padded: true,
-                is_on_arrow: false,
-                is_above: true,
-                is_text_only: false,
-            })
-        })
-    }
-
-    /// Returns whether a line that reaches this far from the sender has passed its words.
-    pub(super) fn is_label_within(&self, line: &Line, reach: u16) -> bool {
-        let row = &self.sequence.rows[line.index];
-        let Some(Place { x, is_on_arrow: true, .. }) = line.place else { return false };
-        let (from, end) =
-            (self.columns.xs[row.from], x + width(&self.words(row, true), self.canvas));
-        x.abs_diff(from).max(end.abs_diff(from)) + 1 < reach
-    }
-
-    /// Returns the place of the message's words, if they are written.
+    /// Returns the place of the message's label, if it is written.
     pub(super) fn draw_label(&mut self, line: &Line) -> Option<Rect> {
-        let (row, place) = (&self.sequence.rows[line.index], line.place?);
-        let ink = match row.emphasis {
+        let row = &self.sequence.rows[line.index];
+        let place = line.label?;
+        let style = match row.emphasis {
             Emphasis::Past => StyleRole::Muted,
             Emphasis::New => StyleRole::Title,
             Emphasis::Selected => StyleRole::Selection,
         };
-        let words =
-            if place.is_text_only { row.text.clone() } else { self.words(row, place.is_on_arrow) };
-        let y = line.y - u16::from(place.is_above);
-        let at = if place.is_padded {
-            self.put_clear(place.x, y, &words, ink)
+        let text = if place.omits_details {
+            row.text.clone()
+        } else if place.position == Position::OnArrow {
+            self.label(row)
         } else {
-            self.put(place.x, y, &words, ink)
+            self.label_with_status(row)
         };
-        // Behind its sender, `in flight` would seem to be about another message.
-        let goes_right = row.ends().iter().any(|end| end.to > row.from);
-        let is_ahead = |it: &Stretch| !it.is_on_arrow && it.is_from_left == goes_right;
-        let mut sides = self.stretches(line.index).into_iter().filter(is_ahead);
-        if let Some(side) = sides
-            .find_map(|it| it.place(state(row).len() as u16))
-            .filter(|_| place.is_on_arrow && !place.is_text_only)
-        {
-            self.put_clear(side.x, y, state(row), StyleRole::Muted);
+
+        let y = if place.position == Position::Above { line.y - 1 } else { line.y };
+        let written = if place.is_padded {
+            self.put_padded(place.x, y, &text, style)
+        } else {
+            self.put(place.x, y, &text, style)
+        };
+        if place.position == Position::OnArrow && !place.omits_details {
+            self.draw_status(line);
         }
-        Some(Rect { y: line.y, ..at })
+        Some(Rect { y: line.y, ..written })
     }
+
+    /// Writes a message's status ahead of its arrow, if there is room. Behind its sender, `in flight`
+    /// would seem to be about another message.
+    fn draw_status(&mut self, line: &Line) {
+        let row = &self.sequence.rows[line.index];
+        let status = status(row);
+        let sides = self.stretches_beside(line.index);
+        // A stretch to the right of the arrow is left-aligned, so this keeps those that it points
+        // at.
+        let mut ahead = sides.iter().filter(|side| side.is_left_aligned == goes_right(row));
+        if let Some(place) = ahead.find_map(|side| side.place_beside(status.len() as u16)) {
+            self.put_padded(place.x, line.y, status, StyleRole::Muted);
+        }
+    }
+
+    /// Returns whether an arrow that reaches this far from its sender has passed its label.
+    pub(super) fn has_passed_label(&self, line: &Line, reach: u16) -> bool {
+        let Some(Place { x: left, position: Position::OnArrow, .. }) = line.label else {
+            return false;
+        };
+        let row = &self.sequence.rows[line.index];
+        let sender_x = self.columns.xs[row.from];
+        let right = left + width(&self.label(row), self.canvas);
+        left.abs_diff(sender_x).max(right.abs_diff(sender_x)) + 1 < reach
+    }
+
+    /// Returns whether the lifelines are so close together that labels are abbreviated.
+    pub(super) const fn is_compact(&self) -> bool {
+        self.columns.pitch < SPELT_OUT_FROM_PITCH
+    }
+
+    fn label(&self, row: &Row) -> String {
+        let label = match &row.compact {
+            Some(compact) if self.is_compact() => compact.clone(),
+            _ => joined(&row.text, ", ", &row.details),
+        };
+        if row.landing().is_some() && self.sequence.lifelines.len() > 2 {
+            return format!("{label}, from {}", self.sequence.lifelines[row.from].name);
+        }
+        label
+    }
+
+    /// Returns the text of a label that is not on its arrow.
+    fn label_with_status(&self, row: &Row) -> String {
+        joined(&self.label(row), ", ", status(row))
+    }
+}
+
+/// Says what a message is doing, if it has neither arrived nor been lost.
+fn status(row: &Row) -> &'static str {
+    match row.ends() {
+        [End { leg: Leg::Leaves(_), .. }] => "",
+        [End { fate: Delivery::InFlight, .. }] => "in flight",
+        [End { fate: Delivery::Held, .. }] => "held",
+        _ => "",
+    }
+}
+
+fn goes_right(row: &Row) -> bool {
+    row.ends().iter().any(|end| end.to > row.from)
 }

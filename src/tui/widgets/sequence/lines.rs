@@ -1,137 +1,242 @@
-//! Shares out the height: which rows are visible, and on which line each one is.
+//! Shares out the height of a sequence diagram: which rows are visible, and on which line of the
+//! screen each one is.
+//!
+//! A row, which is a message or a note, usually takes one line. It takes two if its label is above
+//! its arrow, and none if it is a note beside the previous row. Spare lines go between the rows.
 
 use std::ops::Range;
 
-use super::label::Place;
-use super::{HEADING_ROWS, NOW, Options, Painter, Row, Sequence, Shape, Spacing, width};
+use super::label::{Place, Position};
+use super::{HEADING_ROWS, NOW, Options, Painter, Row, Sequence, Shape, Spacing};
 
-/// The least room in which a line is spent on counting the hidden rows.
-const COUNTS_FROM: usize = 10;
+/// The fewest lines of which one is spent on counting the hidden rows.
+const HINTS_FROM_LINES: usize = 10;
 /// Up to this many rows get two blank lines between them.
 const FEW_ROWS: usize = 6;
 
-/// A visible row.
-pub(super) struct Line {
-    pub index: usize,
-    pub y: u16,
-    /// Where its words go, if it is a message.
-    pub place: Option<Place>,
-}
-
 pub(super) struct Lines {
     pub rows: Vec<Line>,
-    /// The lines that stand for hidden rows, each with its text.
-    pub hidden: Vec<(u16, String)>,
+    pub hints: Vec<Hint>,
+    /// All the lines beneath the headings.
     pub ys: Range<u16>,
 }
 
-/// Returns as many rows as fit. They end with the last, or else a little after `focus`.
-fn window(heights: &[usize], Options { focus, scroll, .. }: Options, room: usize) -> Range<usize> {
-    let start = |end: usize| {
-        let mut used = 0;
-        let fits = |height: &&usize| {
-            used += **height;
-            used <= room
-        };
-        end - heights[..end].iter().rev().take_while(fits).count()
-    };
-    let focus = focus.filter(|focus| *focus < start(heights.len()));
-    let end = focus.map_or(heights.len(), |focus| {
-        let is_early = |end: &usize| start(*end) <= focus.saturating_sub(room / 2);
-        (focus + 1..=heights.len()).take_while(is_early).last().unwrap_or(focus + 1)
-    });
-    let first_page = (0..=end).take_while(|end| start(*end) == 0).last().unwrap_or(0);
-    let end = end.saturating_add_signed(scroll).clamp(first_page, heights.len());
-    start(end)..end
+/// A visible row.
+pub(super) struct Line {
+    /// The index of the row.
+    pub index: usize,
+    pub y: u16,
+    /// Where its label goes, if it is a message.
+    pub label: Option<Place>,
+}
+
+/// A line that counts hidden rows: `3 earlier`.
+pub(super) struct Hint {
+    pub y: u16,
+    pub text: String,
+}
+
+/// The time in the run that a line shows.
+pub(super) struct LineTime {
+    pub y: u16,
+    pub time: u32,
+    /// Whether the line represents rows or time that are left out.
+    pub is_fold: bool,
 }
 
 impl Lines {
-    pub fn share(painter: &Painter<'_, '_>, options: Options) -> Lines {
-        let (rows, area) = (&painter.sequence.rows, painter.canvas.area);
+    pub fn new(painter: &Painter<'_, '_>, options: Options) -> Lines {
+        let rows = &painter.sequence.rows;
+        let area = painter.canvas.area;
         let ys = area.y + HEADING_ROWS..area.bottom();
-        let places: Vec<Option<Place>> =
-            (0..rows.len()).map(|index| painter.place(index, !options.has_captions)).collect();
-        // A note that has to go to the left of its lifeline would cover the arrow.
-        let fits_beside = |note: &Row| {
-            painter.columns.xs[note.from] + 2 + width(&note.text, painter.canvas) <= area.right()
-        };
-        let height = |index: usize| match (rows[index].spacing, places[index]) {
-            (Spacing::SameLine, _) if fits_beside(&rows[index]) => 0,
-            (_, Some(Place { is_above: true, .. })) => 2,
-            _ => 1,
-        };
-        let heights: Vec<usize> = (0..rows.len()).map(height).collect();
-        let mut shown = window(&heights, options, ys.len());
-        let counts = options.counts_hidden && ys.len() >= COUNTS_FROM;
-        let hints = |shown: &Range<usize>| {
-            [shown.start > 0, shown.end < rows.len()].map(|is_cut| is_cut && counts)
-        };
-        // Making room for one count can hide rows at the other end.
-        for _ in 0..2 {
-            let taken = hints(&shown).into_iter().filter(|it| *it).count();
-            shown = window(&heights, options, ys.len() - taken);
+
+        let labels: Vec<Option<Place>> =
+            (0..rows.len()).map(|index| painter.place_label(index, options.has_captions)).collect();
+        let heights: Vec<usize> =
+            rows.iter().zip(&labels).map(|(row, label)| row_height(painter, row, *label)).collect();
+
+        let has_hints = options.counts_hidden && ys.len() >= HINTS_FROM_LINES;
+        let visible = visible_rows(&heights, options, ys.len(), has_hints);
+        let blanks = BlankLines::new(rows, &heights, &visible, options, ys.len());
+
+        let keys = &painter.sequence.scroll_keys;
+        let mut hints = Vec::new();
+        let mut next_y = ys.start;
+        if has_hints && visible.start > 0 {
+            hints.push(Hint::new(ys.start, visible.start, "earlier", &keys.up));
+            next_y += 1;
         }
-        // A note cannot share the line of a hidden row.
-        shown.start += heights[shown.clone()].iter().take_while(|it| **it == 0).count();
+        if has_hints && visible.end < rows.len() {
+            hints.push(Hint::new(ys.end - 1, rows.len() - visible.end, "later", &keys.down));
+        }
 
-        let used: usize = heights[shown.clone()].iter().sum();
-        let count = heights[shown.clone()].iter().filter(|it| **it > 0).count();
-        let expected = count.max(options.rows_expected).max(1);
-        let is_whole = shown.len() == rows.len();
-        let spare = if is_whole { ys.len().saturating_sub(used + expected - count) } else { 0 };
-        let gap = (spare / expected).min(if expected <= FEW_ROWS || options.fills { 2 } else { 1 });
-        let groups = rows.iter().skip(1).filter(|it| it.spacing == Spacing::Apart).count();
-        let parts_groups = gap == 0 && groups <= spare;
-
-        // With too few lines to space all rows out, the latest ones get them.
-        let is_tight = options.fills && gap == 0 && groups == 0 && expected == count;
-        let [has_above, has_below] = hints(&shown);
-        let (mut next, mut lines) = (ys.start + u16::from(has_above), Vec::new());
-        for index in shown.clone() {
-            let is_apart = parts_groups && index > 0 && rows[index].spacing == Spacing::Apart
-                || is_tight && heights[index..].iter().filter(|it| **it > 0).count() < spare;
+        let mut lines = Vec::new();
+        for index in visible {
             if heights[index] > 0 {
-                let gap = if lines.is_empty() { gap.min(1) } else { gap };
-                next += (gap + usize::from(is_apart) + heights[index]) as u16;
+                // At most one blank line separates the first row from the headings.
+                let gap = if lines.is_empty() { blanks.gap.min(1) } else { blanks.gap };
+                let extra = usize::from(blanks.has_extra_above(index, rows, &heights));
+                next_y += (gap + extra + heights[index]) as u16;
             }
-            lines.push(Line { index, y: next - 1, place: places[index] });
+            lines.push(Line { index, y: next_y - 1, label: labels[index] });
         }
-        let hint = |count: usize, word: &str, key: &str| {
-            if key.is_empty() {
-                format!("{count} {word}")
-            } else {
-                format!("{count} {word} ({key})")
-            }
-        };
-        let [up, down] = &painter.sequence.scroll_keys;
-        let above = has_above.then(|| (ys.start, hint(shown.start, "earlier", up)));
-        let below = has_below.then(|| (ys.end - 1, hint(rows.len() - shown.end, "later", down)));
-        Lines { rows: lines, hidden: above.into_iter().chain(below).collect(), ys }
+        Lines { rows: lines, hints, ys }
     }
 
-    /// Returns the line of a row, or the first or last line if it is hidden.
+    /// Returns the line of a row. A hidden row is just above the first line or just below the last.
     pub fn y(&self, index: usize) -> u16 {
-        match self.rows.iter().find(|it| it.index == index) {
+        match self.rows.iter().find(|line| line.index == index) {
             Some(line) => line.y,
-            None if self.rows.first().is_some_and(|it| index < it.index) => self.ys.start - 1,
+            None if self.rows.first().is_some_and(|first| index < first.index) => self.ys.start - 1,
             None => self.ys.end,
         }
     }
 
-    /// Lists each line with the time that it shows, and whether it stands for more time.
-    pub fn times<'a>(
-        &'a self,
-        sequence: &'a Sequence,
-    ) -> impl Iterator<Item = (u16, u32, bool)> + 'a {
-        self.ys.clone().map(|y| {
-            let next = self.rows.iter().find(|line| line.y >= y);
-            let after_last = self.rows.last().map_or(0, |line| line.index + 1);
-            let row = sequence.rows.get(next.map_or(after_last, |line| line.index));
-            let own = row.filter(|_| next.is_some_and(|line| line.y == y));
-            let before = row.map_or(NOW, |row| row.at.saturating_sub(1));
-            let is_fold = own.is_some_and(|row| row.shape == Shape::Fold)
-                || self.hidden.iter().any(|it| it.0 == y);
-            (y, own.map_or(before, |row| row.at), is_fold)
-        })
+    /// Lists every line, with or without a row.
+    pub fn times<'a>(&'a self, sequence: &'a Sequence) -> impl Iterator<Item = LineTime> + 'a {
+        self.ys.clone().map(|y| self.time_at(y, &sequence.rows))
+    }
+
+    fn time_at(&self, y: u16, rows: &[Row]) -> LineTime {
+        let is_hint = self.hints.iter().any(|hint| hint.y == y);
+        let next_index = match self.rows.iter().find(|line| line.y >= y) {
+            Some(line) if line.y == y => {
+                let row = &rows[line.index];
+                return LineTime { y, time: row.at, is_fold: is_hint || row.shape == Shape::Fold };
+            }
+            Some(line) => line.index,
+            None => self.rows.last().map_or(0, |last| last.index + 1),
+        };
+
+        // A line without a row shows the moment before the next row, even if that row is hidden.
+        let time = rows.get(next_index).map_or(NOW, |next| next.at.saturating_sub(1));
+        LineTime { y, time, is_fold: is_hint }
+    }
+}
+
+impl Hint {
+    fn new(y: u16, count: usize, word: &str, scroll_key: &str) -> Hint {
+        let text = if scroll_key.is_empty() {
+            format!("{count} {word}")
+        } else {
+            format!("{count} {word} ({scroll_key})")
+        };
+        Hint { y, text }
+    }
+}
+
+fn row_height(painter: &Painter<'_, '_>, row: &Row, label: Option<Place>) -> usize {
+    // A note that has to go to the left of its lifeline would cover the arrow.
+    if row.spacing == Spacing::SameLine && painter.note_fits_right(row) {
+        0
+    } else if label.is_some_and(|label| label.position == Position::Above) {
+        2
+    } else {
+        1
+    }
+}
+
+/// Chooses the rows for `room` lines. With `has_hints`, each end at which rows are hidden costs a line.
+fn visible_rows(heights: &[usize], options: Options, room: usize, has_hints: bool) -> Range<usize> {
+    let mut visible = window(heights, options, room);
+    if has_hints {
+        // Making room for one hint can hide rows at the other end.
+        for _ in 0..2 {
+            let hint_count =
+                usize::from(visible.start > 0) + usize::from(visible.end < heights.len());
+            visible = window(heights, options, room - hint_count);
+        }
+    }
+
+    // A note cannot share the line of a hidden row.
+    while !visible.is_empty() && heights[visible.start] == 0 {
+        visible.start += 1;
+    }
+    visible
+}
+
+/// Returns as many rows as fit. Before scrolling, they end with the last row or, if that would hide
+/// the focused row, have that row near the middle.
+fn window(heights: &[usize], options: Options, room: usize) -> Range<usize> {
+    let start_for = |end: usize| first_fitting(&heights[..end], room);
+
+    let mut end = heights.len();
+    if let Some(focus) = options.focus
+        && focus < start_for(end)
+    {
+        let wanted_start = focus.saturating_sub(room / 2);
+        let ends = (focus + 1..=heights.len()).take_while(|end| start_for(*end) <= wanted_start);
+        end = ends.last().unwrap_or(focus + 1);
+    }
+
+    // Apply the scroll offset, but stop at the last row and at the first full page.
+    let first_page_end = (0..=end).take_while(|end| start_for(*end) == 0).last().unwrap_or(0);
+    let scrolled_end =
+        end.saturating_add_signed(options.scroll).clamp(first_page_end, heights.len());
+    start_for(scrolled_end)..scrolled_end
+}
+
+/// Returns the first index from which all the remaining rows fit in `room` lines.
+fn first_fitting(heights: &[usize], room: usize) -> usize {
+    let mut used = 0;
+    for (index, height) in heights.iter().enumerate().rev() {
+        used += height;
+        if used > room {
+            return index + 1;
+        }
+    }
+    0
+}
+
+/// Counts the rows that have a line of their own.
+fn count_with_own_line(heights: &[usize]) -> usize {
+    heights.iter().filter(|height| **height > 0).count()
+}
+
+/// How the spare lines are shared out between the rows.
+struct BlankLines {
+    spare: usize,
+    /// The blank lines above every row.
+    gap: usize,
+    /// With too few lines for a gap, whether each new group of rows gets one above it.
+    separates_groups: bool,
+    /// With too few lines for a gap and no groups, whether the latest rows get them.
+    separates_latest: bool,
+}
+
+impl BlankLines {
+    fn new(
+        rows: &[Row],
+        heights: &[usize],
+        visible: &Range<usize>,
+        options: Options,
+        room: usize,
+    ) -> BlankLines {
+        let visible_heights = &heights[visible.clone()];
+        let used: usize = visible_heights.iter().sum();
+        let count = count_with_own_line(visible_heights);
+        // Keep a line for each row that is still to appear, so that the spacing does not change
+        // when it does. If rows are hidden, no line is spare.
+        let expected = count.max(options.rows_expected).max(1);
+        let reserved = expected - count;
+        let shows_all = visible.len() == rows.len();
+        let spare = if shows_all { room.saturating_sub(used + reserved) } else { 0 };
+
+        let gap_max = if expected <= FEW_ROWS || options.fills { 2 } else { 1 };
+        let gap = (spare / expected).min(gap_max);
+        let group_breaks = rows.iter().skip(1).filter(|row| row.spacing == Spacing::Apart).count();
+        BlankLines {
+            spare,
+            gap,
+            separates_groups: gap == 0 && group_breaks <= spare,
+            separates_latest: gap == 0 && group_breaks == 0 && reserved == 0 && options.fills,
+        }
+    }
+
+    /// Returns whether a row has a blank line above it although there is no `gap`.
+    fn has_extra_above(&self, index: usize, rows: &[Row], heights: &[usize]) -> bool {
+        let starts_group = index > 0 && rows[index].spacing == Spacing::Apart;
+        (self.separates_groups && starts_group)
+            || (self.separates_latest && count_with_own_line(&heights[index..]) < self.spare)
     }
 }

@@ -1,12 +1,14 @@
-//! A sequence diagram: lifelines side by side, and time running down.
+//! Draws a sequence diagram: a vertical *lifeline* for each node or client, with time running down.
 //!
-//! It is the only way in which one is drawn. It takes plain data and knows no run, so `c`, manual
-//! mode, explanations and a lesson's cast each choose their own rows.
+//! A `Row` is one message or note, and usually takes one *line* of the screen. While a node is in a
+//! lasting state, such as crashed, its lifeline is drawn as a `Bar`. Every sequence diagram is drawn
+//! here, from plain data: the lab, manual mode, explanations and lessons each choose their own rows.
 //!
-//! `order` turns what happened into rows, `columns` places and heads the lifelines, `lines` shares
-//! out the height, `arrow` draws a message, and `label` finds the place for its words.
+//! `order` turns events into rows, `columns` places the lifelines and their headings, and `lines`
+//! shares out the height. `arrow` draws a message, `label` its words, and `bar_labels` those of a bar.
 
 mod arrow;
+mod bar_labels;
 mod columns;
 mod label;
 mod lines;
@@ -17,7 +19,7 @@ mod tests;
 use arrow::Tracks;
 use columns::Columns;
 pub(crate) use columns::PITCH_NEAR;
-use lines::Lines;
+use lines::{Line, LineTime, Lines};
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
@@ -27,19 +29,19 @@ use super::theme::{self, StyleRole};
 
 /// The rows of the lifelines' names, roles and epochs.
 pub(crate) const HEADING_ROWS: u16 = 2;
-/// The time of the lines beneath the last row.
+/// The time that the lines beneath the last row show.
 pub(crate) const NOW: u32 = u32::MAX;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Lifeline {
     pub name: String,
-    pub ink: StyleRole,
+    pub style: StyleRole,
     /// Its role, or a state such as `crashed`. It may be empty.
     pub role: String,
     /// The word for its term, view or ballot, and the number.
     pub epoch: Option<(&'static str, u64)>,
-    /// A role that is not muted is kept when there is room for only one of the two.
-    pub role_ink: StyleRole,
+    /// If only one of the role and the epoch fits, a role that is not muted has priority.
+    pub role_style: StyleRole,
     /// Whether it exchanges no messages with the next lifeline, which can then be close to it.
     pub is_near_next: bool,
 }
@@ -48,10 +50,10 @@ impl Lifeline {
     pub fn named(name: String) -> Lifeline {
         Lifeline {
             name,
-            ink: StyleRole::Title,
+            style: StyleRole::Title,
             role: String::new(),
             epoch: None,
-            role_ink: StyleRole::Muted,
+            role_style: StyleRole::Muted,
             is_near_next: false,
         }
     }
@@ -61,26 +63,27 @@ impl Lifeline {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Bar {
     pub glyph: char,
-    pub ink: StyleRole,
+    pub style: StyleRole,
     /// What is written beside it, unless it begins with a note. It may be empty.
     pub word: &'static str,
     /// What is written beneath the word, if there is room. It may be empty.
     pub remark: &'static str,
 }
 
-/// Returns the bar of a lifeline just after a time.
+/// Given the index of a lifeline and a time on the scale of `Row::at`, returns the bar that the
+/// lifeline has just after that time, if any.
 pub(crate) type Bars<'a> = &'a dyn Fn(usize, u32) -> Option<Bar>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Row {
-    /// Its place in the run, such as the id of a trace record.
+    /// Its time, as a position in the run such as the id of a trace record.
     pub at: u32,
     /// The lifeline of the sender, or of the note.
     pub from: usize,
     pub shape: Shape,
     /// A message's name and value, or a note.
     pub text: String,
-    /// What decides a message's fate, such as `term 2`.
+    /// The fields that decide how a message is handled, such as `term 2`.
     pub details: String,
     /// The text and the details in one short phrase, for lifelines that are close together.
     pub compact: Option<String>,
@@ -90,17 +93,38 @@ pub(crate) struct Row {
 
 impl Row {
     pub const fn new(at: u32, from: usize, shape: Shape, text: String) -> Row {
-        let (emphasis, spacing) = (Emphasis::New, Spacing::Usual);
-        Row { at, from, shape, text, details: String::new(), compact: None, emphasis, spacing }
+        Row {
+            at,
+            from,
+            shape,
+            text,
+            details: String::new(),
+            compact: None,
+            emphasis: Emphasis::New,
+            spacing: Spacing::Usual,
+        }
     }
 
     pub fn ends(&self) -> &[End] {
         if let Shape::Arrow(ends) = &self.shape { ends } else { &[] }
     }
+
+    fn is_sent_to(&self, lifeline: usize) -> bool {
+        self.ends().iter().any(|end| end.to == lifeline)
+    }
+
+    /// Returns the row's only end, if the row shows the arrival of a late message.
+    fn landing(&self) -> Option<&End> {
+        match self.ends() {
+            [end @ End { leg: Leg::Lands(_), .. }] => Some(end),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Shape {
+    /// A message, with an end for each receiver.
     Arrow(Vec<End>),
     /// Text beside a lifeline, with a mark on it.
     Note(Option<char>, StyleRole),
@@ -111,17 +135,19 @@ pub(crate) enum Shape {
     Blank,
 }
 
+/// One receiver of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct End {
     pub to: usize,
-    pub fate: Fate,
+    pub fate: Delivery,
     pub leg: Leg,
 }
 
+/// Whether a message has been delivered, has been lost or is still waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
-    Arrives,
-    Dies(Loss),
+pub(crate) enum Delivery {
+    Delivered,
+    Lost(Loss),
     InFlight,
     Held,
 }
@@ -158,8 +184,21 @@ pub(crate) struct Sequence {
     pub rows: Vec<Row>,
     /// Explains the abbreviations of `Row::compact`.
     pub legend: String,
-    /// The keys that show earlier and later rows, if any do.
-    pub scroll_keys: [String; 2],
+    pub scroll_keys: ScrollKeys,
+}
+
+/// The names of the keys that show earlier and later rows. A name is empty if no key does.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ScrollKeys {
+    pub up: String,
+    pub down: String,
+}
+
+/// Widths on either side of the lifelines.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NoteMargins {
+    pub left: u16,
+    pub right: u16,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -170,10 +209,10 @@ pub(crate) struct Options {
     pub scroll: isize,
     /// The number of rows for which room is kept, so that nothing moves as they appear.
     pub rows_expected: usize,
-    /// The part of its way that the last row's message has covered, in percent.
+    /// How far the last row's message has travelled, in percent.
     pub percent: u16,
     /// The room for notes left and right of the lifelines, if they can spare it.
-    pub margins: [u16; 2],
+    pub margins: NoteMargins,
     /// Whether the caller writes a caption beside each row. Each then takes exactly one line.
     pub has_captions: bool,
     /// Whether to say how many rows there is no room for.
@@ -189,7 +228,7 @@ impl Default for Options {
             scroll: 0,
             rows_expected: 0,
             percent: 100,
-            margins: [0, 0],
+            margins: NoteMargins { left: 0, right: 0 },
             has_captions: false,
             counts_hidden: true,
             fills: false,
@@ -207,25 +246,6 @@ pub(crate) struct Drawing {
     pub overflows: bool,
 }
 
-struct Painter<'a, 'b> {
-    sequence: &'a Sequence,
-    bars: Bars<'a>,
-    columns: &'a Columns,
-    tracks: &'a Tracks,
-    canvas: &'a mut Canvas<'b>,
-    drawing: Drawing,
-}
-
-fn width(text: &str, canvas: &Canvas<'_>) -> u16 {
-    canvas.theme.tell(text).width().min(1_000) as u16
-}
-
-/// Puts a separator between two texts, unless one is empty.
-fn joined(first: &str, separator: &str, second: &str) -> String {
-    let separator = if first.is_empty() || second.is_empty() { "" } else { separator };
-    format!("{first}{separator}{second}")
-}
-
 impl Sequence {
     /// Draws the diagram over the whole of `area`.
     pub fn draw(
@@ -241,153 +261,161 @@ impl Sequence {
             return Drawing { overflows: true, ..Drawing::default() };
         };
         let names = columns.draw_headings(&self.lifelines, canvas);
-        let (tracks, drawing) = (Tracks::lay(&self.rows, &columns), Drawing::default());
-        let mut painter =
-            Painter { sequence: self, bars, columns: &columns, tracks: &tracks, canvas, drawing };
-        let lines = Lines::share(&painter, options);
+
+        let tracks = Tracks::new(&self.rows, &columns);
+        let mut painter = Painter {
+            sequence: self,
+            bars,
+            columns: &columns,
+            tracks: &tracks,
+            canvas,
+            overflows: false,
+        };
+        let lines = Lines::new(&painter, options);
         painter.draw_lifelines(&lines);
         painter.draw_tracks(&lines);
+
+        let mut rows = Vec::new();
         for line in &lines.rows {
-            let is_last = self.rows[line.index + 1..].is_empty();
-            let text = painter.draw_row(line, if is_last { options.percent } else { 100 });
-            painter.drawing.rows.push((line.index, text));
+            let is_last = line.index + 1 == self.rows.len();
+            let percent = if is_last { options.percent } else { 100 };
+            rows.push((line.index, painter.draw_row(line, percent)));
         }
+
         painter.draw_hints(&lines);
-        painter.name_bars(&lines);
-        Drawing { names, ..painter.drawing }
+        painter.draw_bar_labels(&lines);
+        Drawing { names, rows, overflows: painter.overflows }
     }
 }
 
+struct Painter<'a, 'b> {
+    sequence: &'a Sequence,
+    bars: Bars<'a>,
+    columns: &'a Columns,
+    tracks: &'a Tracks,
+    canvas: &'a mut Canvas<'b>,
+    /// Whether some text had no room.
+    overflows: bool,
+}
+
 impl Painter<'_, '_> {
-    fn glyph(&mut self, x: u16, y: u16, glyph: char, ink: StyleRole) {
-        let glyph = match glyph {
-            _ if !self.canvas.theme.ascii => glyph,
-            // Their usual fallbacks would look like a plain lifeline.
-            '┃' => '#',
-            '┊' => ':',
-            _ => theme::ascii(glyph),
-        };
-        self.canvas.glyph(x, y, glyph, ink);
+    fn draw_lifelines(&mut self, lines: &Lines) {
+        for LineTime { y, time, is_fold } in lines.times(self.sequence) {
+            for (lifeline, &x) in self.columns.xs.iter().enumerate() {
+                match self.bar(lifeline, time) {
+                    Some(bar) => self.glyph(x, y, bar.glyph, bar.style),
+                    None if is_fold => self.glyph(x, y, '┊', StyleRole::Border),
+                    None => self.glyph(x, y, '│', StyleRole::Border),
+                }
+            }
+        }
     }
 
-    fn put(&mut self, x: u16, y: u16, text: &str, ink: StyleRole) -> Rect {
-        let at = Rect::new(x, y, width(text, self.canvas), 1);
-        self.drawing.overflows |= at.right() > self.canvas.area.right();
-        self.canvas.put(x, y, text, ink);
-        at
+    /// Returns the place of the row's text, which is empty if it has none.
+    fn draw_row(&mut self, line: &Line, percent: u16) -> Rect {
+        let row = &self.sequence.rows[line.index];
+        let no_text = Rect::new(self.canvas.area.x, line.y, 0, 1);
+        match &row.shape {
+            Shape::Arrow(_) => self.draw_arrow(line, percent).unwrap_or(no_text),
+            Shape::Note(mark, style) => self.draw_note(row, *mark, *style, line.y),
+            Shape::Marks(lifelines, style) => {
+                for &lifeline in lifelines {
+                    self.glyph(self.columns.xs[lifeline], line.y, '▲', *style);
+                }
+                no_text
+            }
+            Shape::Fold | Shape::Blank => no_text,
+        }
+    }
+
+    /// Returns the place of the note's text.
+    fn draw_note(&mut self, row: &Row, mark: Option<char>, style: StyleRole, y: u16) -> Rect {
+        let x = self.columns.xs[row.from];
+        // Past notes are dimmed, unless they have a colour that means something.
+        let is_plain = matches!(style, StyleRole::Text | StyleRole::Title);
+        let mark_style =
+            if is_plain && row.emphasis == Emphasis::Past { StyleRole::Muted } else { style };
+        if let Some(mark) = mark {
+            self.glyph(x, y, mark, mark_style);
+        }
+
+        let text_width = width(&row.text, self.canvas);
+        // A note goes to the right of its lifeline. It goes to the left, if it fits there, for the
+        // first lifeline (whose left is free of arrows) or if the right has no room.
+        let fits_left = self.canvas.area.x + text_width < x;
+        let goes_left = fits_left && (row.from == 0 || !self.note_fits_right(row));
+        let left = if goes_left { x - 1 - text_width } else { x + 2 };
+        let is_selected = row.emphasis == Emphasis::Selected;
+        let text_style = if is_selected { StyleRole::Selection } else { mark_style };
+        self.put_padded(left, y, &row.text, text_style)
+    }
+
+    fn note_fits_right(&self, note: &Row) -> bool {
+        self.columns.xs[note.from] + 2 + width(&note.text, self.canvas) <= self.canvas.area.right()
+    }
+
+    /// Writes the counts of hidden rows. The legend follows the first count or, if there is none,
+    /// goes on the last line if that is free.
+    fn draw_hints(&mut self, lines: &Lines) {
+        let x = self.columns.xs[0] + 2;
+        let mut legend = if self.is_compact() { &self.sequence.legend } else { "" };
+        for hint in &lines.hints {
+            self.put_padded(x, hint.y, &joined(&hint.text, "; ", legend), StyleRole::Muted);
+            legend = "";
+        }
+
+        let last_y = lines.ys.end - 1;
+        if lines.hints.is_empty() && lines.rows.last().is_none_or(|line| line.y < last_y) {
+            self.put_padded(x, last_y, legend, StyleRole::Muted);
+        }
+    }
+
+    fn bar(&self, lifeline: usize, time: u32) -> Option<Bar> {
+        (self.bars)(lifeline, time)
+    }
+
+    fn glyph(&mut self, x: u16, y: u16, glyph: char, style: StyleRole) {
+        let shown = if self.canvas.theme.ascii { ascii(glyph) } else { glyph };
+        self.canvas.glyph(x, y, shown, style);
+    }
+
+    /// Writes text, and returns its place.
+    fn put(&mut self, x: u16, y: u16, text: &str, style: StyleRole) -> Rect {
+        let place = Rect::new(x, y, width(text, self.canvas), 1);
+        self.overflows |= place.right() > self.canvas.area.right();
+        self.canvas.put(x, y, text, style);
+        place
     }
 
     /// Writes text with a blank cell at each end, so that no line touches it.
-    fn put_clear(&mut self, x: u16, y: u16, text: &str, ink: StyleRole) -> Rect {
-        let at = self.put(x, y, text, ink);
-        for x in at.x.checked_sub(1).into_iter().chain([at.right()]).filter(|_| !at.is_empty()) {
-            self.glyph(x, y, ' ', StyleRole::Text);
-        }
-        at
-    }
-
-    fn draw_lifelines(&mut self, lines: &Lines) {
-        for (y, time, is_fold) in lines.times(self.sequence) {
-            for (index, x) in self.columns.xs.iter().enumerate() {
-                let (glyph, ink) = match (self.bars)(index, time) {
-                    Some(bar) => (bar.glyph, bar.ink),
-                    None => (if is_fold { '┊' } else { '│' }, StyleRole::Border),
-                };
-                self.glyph(*x, y, glyph, ink);
+    fn put_padded(&mut self, x: u16, y: u16, text: &str, style: StyleRole) -> Rect {
+        let place = self.put(x, y, text, style);
+        if !place.is_empty() {
+            if x > 0 {
+                self.glyph(x - 1, y, ' ', StyleRole::Text);
             }
+            self.glyph(place.right(), y, ' ', StyleRole::Text);
         }
+        place
     }
+}
 
-    /// Returns the place of the row's text.
-    fn draw_row(&mut self, line: &lines::Line, percent: u16) -> Rect {
-        let (row, y) = (&self.sequence.rows[line.index], line.y);
-        let nothing = Rect::new(self.canvas.area.x, y, 0, 1);
-        match &row.shape {
-            Shape::Arrow(_) => self.draw_arrow(line, percent).unwrap_or(nothing),
-            Shape::Note(mark, ink) => {
-                let ink = match (row.emphasis, *ink) {
-                    (Emphasis::Past, StyleRole::Text | StyleRole::Title) => StyleRole::Muted,
-                    (_, ink) => ink,
-                };
-                let (x, area) = (self.columns.xs[row.from], self.canvas.area);
-                if let Some(mark) = mark {
-                    self.glyph(x, y, *mark, ink);
-                }
-                let wide = width(&row.text, self.canvas);
-                let is_left = area.x + wide < x && (row.from == 0 || x + 2 + wide > area.right());
-                let ink =
-                    if row.emphasis == Emphasis::Selected { StyleRole::Selection } else { ink };
-                self.put_clear(if is_left { x - 1 - wide } else { x + 2 }, y, &row.text, ink)
-            }
-            Shape::Marks(lifelines, ink) => {
-                for index in lifelines {
-                    self.glyph(self.columns.xs[*index], y, '▲', *ink);
-                }
-                nothing
-            }
-            Shape::Fold | Shape::Blank => nothing,
-        }
+const fn ascii(glyph: char) -> char {
+    match glyph {
+        // Their usual fallbacks would look like a plain lifeline.
+        '┃' => '#',
+        '┊' => ':',
+        _ => theme::ascii(glyph),
     }
+}
 
-    fn is_clear(&self, at: Rect) -> bool {
-        at.right() <= self.canvas.area.right()
-            && at.positions().all(|it| self.canvas.is_blank(it.x, it.y))
-    }
+/// Returns the width of text as it is drawn, with node IDs replaced by their display names.
+fn width(text: &str, canvas: &Canvas<'_>) -> u16 {
+    canvas.theme.tell(text).width().min(1_000) as u16
+}
 
-    /// Writes each bar's word at the first free place beside it.
-    fn name_bars(&mut self, lines: &Lines) {
-        for (index, x) in self.columns.xs.iter().copied().enumerate() {
-            // A bar that comes down from the heading has its name there.
-            let mut named = &*self.sequence.lifelines[index].role;
-            for (y, time, _) in lines.times(self.sequence) {
-                let Some(bar) = (self.bars)(index, time).filter(|it| !it.word.is_empty()) else {
-                    named = "";
-                    continue;
-                };
-                let is_noted = lines.rows.iter().any(|line| {
-                    let row = &self.sequence.rows[line.index];
-                    line.y == y && row.from == index && row.text == bar.word
-                });
-                let wide = width(bar.word, self.canvas);
-                let is_free = |left: &u16| {
-                    let at = Rect::new(left.saturating_sub(1), y, wide + 2, 1);
-                    left + wide <= self.canvas.area.right()
-                        && *left > self.canvas.area.x
-                        && at.positions().all(|it| self.canvas.is_blank(it.x, it.y))
-                };
-                // On the left, it must not be taken for the word of the bar before it.
-                let is_last = index + 1 == self.columns.xs.len();
-                let is_alone = index == 0 || (self.bars)(index - 1, time).is_none();
-                let left = x.checked_sub(wide + 1).filter(|_| is_last && is_alone);
-                let free = [Some(x + 2), left].into_iter().flatten().find(is_free);
-                if let Some(left) = free.filter(|_| !is_noted && named != bar.word) {
-                    self.put(left, y, bar.word, bar.ink);
-                    let below = Rect::new(left, y + 1, width(bar.remark, self.canvas) + 1, 1);
-                    let lasts = lines
-                        .times(self.sequence)
-                        .any(|it| it.0 == y + 1 && (self.bars)(index, it.1) == Some(bar));
-                    if lasts && left > x && self.is_clear(below) {
-                        self.put(left, y + 1, bar.remark, bar.ink);
-                    }
-                }
-                if is_noted || free.is_some() {
-                    named = bar.word;
-                }
-            }
-        }
-    }
-
-    /// Counts the hidden rows, and writes the legend on such a line or beneath the last row.
-    fn draw_hints(&mut self, lines: &Lines) {
-        let legend = if self.is_compact() { &self.sequence.legend } else { "" };
-        let mut hints = lines.hidden.clone();
-        let last = lines.ys.end - 1;
-        if hints.is_empty() && lines.rows.last().is_none_or(|line| line.y < last) {
-            hints.push((last, String::new()));
-        }
-        for (index, (y, hint)) in hints.iter().enumerate() {
-            let text = joined(hint, "; ", if index == 0 { legend } else { "" });
-            self.put_clear(self.columns.xs[0] + 2, *y, &text, StyleRole::Muted);
-        }
-    }
+/// Puts a separator between two texts, unless one is empty.
+fn joined(first: &str, separator: &str, second: &str) -> String {
+    let separator = if first.is_empty() || second.is_empty() { "" } else { separator };
+    format!("{first}{separator}{second}")
 }

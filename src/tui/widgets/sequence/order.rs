@@ -1,10 +1,13 @@
-//! Turns what happened into rows. A broadcast becomes one row, and a late message becomes two.
+//! Turns events into the rows of a sequence diagram. A broadcast becomes one row, and a late message
+//! becomes two.
 //!
 //! A message is drawn where it arrived, because that decides what its receiver does. That would
 //! hide its lateness, so a late one also gets a row where it was sent.
+//!
+//! The two rows are joined by a *track*, a dotted line beside the receiver's lifeline. A row's
+//! `Leg` says which of the two it is, and has the track's number.
 
-use super::{Emphasis, End, Fate, Leg, Row, Sequence, Shape};
-use crate::sim::collections::Sort;
+use super::{Delivery, Emphasis, End, Leg, Row, Sequence, Shape, Spacing};
 
 /// A message at its arrival, or a note.
 #[derive(Clone, Debug)]
@@ -13,6 +16,7 @@ pub(crate) struct Entry {
     pub timing: Timing,
 }
 
+/// The kind of an entry, as far as it decides whether a message is late.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Timing {
     /// A message that left at `sent`, on the scale of `Row::at`.
@@ -21,80 +25,121 @@ pub(crate) enum Timing {
         is_delayed: bool,
     },
     /// The node crashed, paused or ran again.
-    Life,
+    StateChange,
     Timeout,
     Other,
 }
 
-/// Returns whether one row would misplace the sending of the last entry.
-fn is_late(entries: &[Entry]) -> bool {
-    let [earlier @ .., Entry { row, timing: Timing::Message { sent, is_delayed } }] = entries
-    else {
-        return false;
-    };
-    let is_end = |lifeline: usize| row.ends().iter().any(|end| end.to == lifeline);
-    let mut between = earlier.iter().rev().take_while(|it| it.row.at > *sent);
-    between.any(|it| match it.timing {
-        // Other copies of a broadcast are no reason by themselves.
-        Timing::Message { .. } => *is_delayed && !is_alike(&it.row, row),
-        Timing::Life => *is_delayed || it.row.from == row.from,
-        Timing::Timeout => *is_delayed || it.row.from == row.from || is_end(it.row.from),
-        Timing::Other => *is_delayed,
-    })
-}
-
-/// Returns whether two rows are the same message to different receivers.
-fn is_alike(one: &Row, other: &Row) -> bool {
-    (one.from, &one.text, &one.details) == (other.from, &other.text, &other.details)
-        && one.ends().iter().all(|end| other.ends().iter().all(|it| it.to != end.to))
-}
-
-/// Returns whether a row can share its line with other copies. A waiting message keeps its own, so
-/// that it can be selected.
-fn can_join(row: &Row) -> bool {
-    let is_over = |end: &End| match end.leg {
-        Leg::Whole => matches!(end.fate, Fate::Arrives | Fate::Dies(_)),
-        Leg::Leaves(_) => true,
-        Leg::Lands(_) => false,
-    };
-    !row.ends().is_empty() && row.ends().iter().all(is_over)
+struct ArrangedRow {
+    row: Row,
+    /// The indices of the entries that it shows.
+    sources: Vec<usize>,
 }
 
 impl Sequence {
-    /// Sets the rows from entries in the order of their arrival. Returns the entries of each row.
+    /// Sets the rows from entries in the order of their arrival. Returns the indices of the entries
+    /// that each row shows.
     pub fn arrange(&mut self, entries: &[Entry]) -> Vec<Vec<usize>> {
-        let (mut rows, mut track) = (Vec::new(), 0);
-        for (index, Entry { row, timing }) in entries.iter().enumerate() {
-            let (Timing::Message { sent, .. }, true) = (*timing, is_late(&entries[..=index]))
-            else {
-                rows.push((row.clone(), vec![index]));
-                continue;
-            };
-            for end in row.ends() {
-                track += 1;
-                let leg = |leg| Shape::Arrow(vec![End { leg, ..*end }]);
-                let mut leaves = Row { at: sent, shape: leg(Leg::Leaves(track)), ..row.clone() };
-                // It is as new as what happened next.
-                let next = entries.iter().find(|it| it.row.at > sent).map_or(row, |it| &it.row);
-                (leaves.emphasis, leaves.spacing) =
-                    (next.emphasis.min(Emphasis::New), super::Spacing::Usual);
+        let mut rows = split_late_messages(entries);
+        rows.sort_by_key(|arranged| arranged.row.at);
 
-                rows.push((leaves, Vec::new()));
-                rows.push((Row { shape: leg(Leg::Lands(track)), ..row.clone() }, vec![index]));
-            }
+        self.rows.clear();
+        let mut all_sources = Vec::new();
+        for ArrangedRow { row, sources } in join_broadcasts(rows) {
+            self.rows.push(row);
+            all_sources.push(sources);
         }
-        rows.order_by_key(|(row, _)| row.at);
-        rows.dedup_by(|(next, indices), (last, own)| {
-            let joins = can_join(last) && can_join(next) && is_alike(last, next);
-            if let (true, Shape::Arrow(ends)) = (joins, &mut last.shape) {
-                ends.extend(next.ends());
-                last.emphasis = last.emphasis.max(next.emphasis);
-                own.append(indices);
-            }
-            joins
-        });
-        let sources;
-        (self.rows, sources) = rows.into_iter().unzip();
-        sources
+        all_sources
     }
+}
+
+/// Makes a row for each entry. A late message gets two for each receiver, which share a track.
+fn split_late_messages(entries: &[Entry]) -> Vec<ArrangedRow> {
+    let mut rows = Vec::new();
+    let mut track = 0;
+    for (index, Entry { row, timing }) in entries.iter().enumerate() {
+        let sent = match *timing {
+            Timing::Message { sent, is_delayed }
+                if is_late(row, sent, is_delayed, &entries[..index]) =>
+            {
+                sent
+            }
+            _ => {
+                rows.push(ArrangedRow { row: row.clone(), sources: vec![index] });
+                continue;
+            }
+        };
+
+        // The departure has no entry of its own, so it takes the emphasis of the first entry after
+        // it. It is never shown as selected.
+        let next = entries.iter().map(|entry| &entry.row).find(|other| other.at > sent);
+        let emphasis = next.unwrap_or(row).emphasis.min(Emphasis::New);
+        for &end in row.ends() {
+            track += 1;
+            let leaves = Shape::Arrow(vec![End { leg: Leg::Leaves(track), ..end }]);
+            let departure =
+                Row { at: sent, shape: leaves, emphasis, spacing: Spacing::Usual, ..row.clone() };
+            rows.push(ArrangedRow { row: departure, sources: Vec::new() });
+
+            let lands = Shape::Arrow(vec![End { leg: Leg::Lands(track), ..end }]);
+            let arrival = Row { shape: lands, ..row.clone() };
+            rows.push(ArrangedRow { row: arrival, sources: vec![index] });
+        }
+    }
+    rows
+}
+
+/// Returns whether something that matters happened while a message was in flight, so that a single
+/// row would show it being sent too late. `earlier` has the entries before its arrival.
+///
+/// For a delayed message, almost any entry matters. For any other message, only a state change of
+/// its sender does, or a timeout at its sender or a receiver.
+fn is_late(message: &Row, sent: u32, is_delayed: bool, earlier: &[Entry]) -> bool {
+    let mut while_in_flight = earlier.iter().rev().take_while(|entry| entry.row.at > sent);
+    while_in_flight.any(|Entry { row, timing }| match timing {
+        // Other copies of a broadcast are no reason by themselves.
+        Timing::Message { .. } => is_delayed && !is_same_broadcast(row, message),
+        Timing::StateChange => is_delayed || row.from == message.from,
+        Timing::Timeout => is_delayed || row.from == message.from || message.is_sent_to(row.from),
+        Timing::Other => is_delayed,
+    })
+}
+
+/// Merges consecutive copies of a broadcast into one row with several ends.
+fn join_broadcasts(rows: Vec<ArrangedRow>) -> Vec<ArrangedRow> {
+    let mut joined: Vec<ArrangedRow> = Vec::with_capacity(rows.len());
+    for next in rows {
+        if let Some(last) = joined.last_mut()
+            && can_share_row(&last.row)
+            && can_share_row(&next.row)
+            && is_same_broadcast(&last.row, &next.row)
+            && let Shape::Arrow(ends) = &mut last.row.shape
+        {
+            ends.extend(next.row.ends());
+            last.row.emphasis = last.row.emphasis.max(next.row.emphasis);
+            last.sources.extend(next.sources);
+        } else {
+            joined.push(next);
+        }
+    }
+    joined
+}
+
+/// Returns whether two rows are the same message to different receivers.
+fn is_same_broadcast(one: &Row, other: &Row) -> bool {
+    one.from == other.from
+        && one.text == other.text
+        && one.details == other.details
+        && one.ends().iter().all(|end| !other.is_sent_to(end.to))
+}
+
+/// Returns whether a message can share its row with other copies. A waiting message keeps its own,
+/// so that it can be selected.
+fn can_share_row(row: &Row) -> bool {
+    !row.ends().is_empty()
+        && row.ends().iter().all(|end| match end.leg {
+            Leg::Whole => matches!(end.fate, Delivery::Delivered | Delivery::Lost(_)),
+            Leg::Leaves(_) => true,
+            Leg::Lands(_) => false,
+        })
 }

@@ -8,7 +8,7 @@ use super::*;
 use crate::sim::rng::mix;
 use crate::tui::widgets::theme::Theme;
 
-fn arrow(at: u32, (from, to): (usize, usize), fate: Fate, text: &str) -> Row {
+fn arrow(at: u32, (from, to): (usize, usize), fate: Delivery, text: &str) -> Row {
     Row::new(at, from, Shape::Arrow(vec![End { to, fate, leg: Leg::Whole }]), text.to_owned())
 }
 
@@ -47,11 +47,11 @@ fn random(seed: u64) -> Sequence {
         let (from, at) = (draw(0, count), number as u32 * 10);
         let to = (from + 1 + draw(1, count - 1)) % count;
         let fates = [
-            Fate::Arrives,
-            Fate::Dies(Loss::OnTheWay),
-            Fate::Dies(Loss::AtSender),
-            Fate::InFlight,
-            Fate::Held,
+            Delivery::Delivered,
+            Delivery::Lost(Loss::OnTheWay),
+            Delivery::Lost(Loss::AtSender),
+            Delivery::InFlight,
+            Delivery::Held,
         ];
         let row = arrow(
             at,
@@ -102,10 +102,10 @@ fn a_message_that_outlives_its_sender_leaves_above_the_crash() {
     let crash = Row::new(5, 0, Shape::Note(Some('╳'), StyleRole::Active), "crashed".to_owned());
     let timing = Timing::Message { sent: 2, is_delayed: false };
     let entries = [
-        Entry { row: crash, timing: Timing::Life },
-        Entry { row: arrow(9, (0, 1), Fate::Arrives, "ok"), timing },
+        Entry { row: crash, timing: Timing::StateChange },
+        Entry { row: arrow(9, (0, 1), Delivery::Delivered, "ok"), timing },
     ];
-    let bar = Bar { glyph: '┇', ink: StyleRole::Active, word: "crashed", remark: "" };
+    let bar = Bar { glyph: '┇', style: StyleRole::Active, word: "crashed", remark: "" };
     let bars = |lifeline, at| (lifeline == 0 && at >= 5).then_some(bar);
     let (lines, _) = screen(&of(2, &entries), &bars, Options::default(), (60, 20));
     let line = |text: &str| lines.iter().position(|it| it.contains(text)).expect(text);
@@ -119,7 +119,7 @@ fn a_message_that_outlives_its_sender_leaves_above_the_crash() {
 #[test]
 fn close_lifelines_keep_the_role_and_the_term_of_a_leader() {
     let mut sequence = of(5, &[]);
-    (sequence.lifelines[1].role, sequence.lifelines[1].role_ink) =
+    (sequence.lifelines[1].role, sequence.lifelines[1].role_style) =
         ("leader".to_owned(), StyleRole::Leader);
     for width in 40..=120 {
         let (lines, _) = screen(&sequence, &|_, _| None, Options::default(), (width, 6));

@@ -1,18 +1,26 @@
-//! One card: a name and a role in its top border, some lines, and a fault in its bottom border.
+//! Draws a *card*, the box that shows one node or client.
+//!
+//! ```text
+//! ╭ n1 leader ─── term 2 ╮   name, role and epoch
+//! │ x = 5                │   lines
+//! ╰ +2 ─ quorum ─ paused ╯   footer, tags and fault
+//! ```
+//!
+//! The *epoch* is a term, view or ballot. What does not fit is shortened or left out.
 
 use ratatui::layout::{Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
-use crate::tui::widgets::spans::{Spans, width};
+use crate::tui::widgets::spans::{Spans, draw_rows, width};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The walls of a card, and the blank inside each.
-const FRAME: u16 = 4;
+/// The columns of a card's two side borders, and the blank inside each.
+const FRAME_WIDTH: u16 = 4;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Card {
-    /// The size of its seat, with the border.
+    /// The size to reserve for it, with the border.
     pub size: Size,
     pub border: (BorderStyle, StyleRole),
     /// Whether it is only its lines, without a border or a name.
@@ -22,12 +30,12 @@ pub(crate) struct Card {
     pub role: (StyleRole, Vec<String>),
     /// Its term, view or ballot.
     pub epoch: String,
-    /// The most telling first. Those that do not fit are counted in the bottom border.
+    /// The most important first. Those that do not fit are counted in the bottom border.
     pub lines: Vec<Spans>,
     /// The wordings of its fault, longest first.
     pub fault: Vec<String>,
     /// Its zone, which is shown if nothing else needs the bottom border.
-    pub place: String,
+    pub zone: String,
     /// The groups that it belongs to, such as a quorum. They share the bottom border with its fault.
     pub tags: Spans,
 }
@@ -55,19 +63,19 @@ impl Card {
             epoch: String::new(),
             lines: Vec::new(),
             fault: Vec::new(),
-            place: String::new(),
+            zone: String::new(),
             tags: Vec::new(),
         }
     }
 
     /// Returns the number of columns that a line has on a card of this width.
     pub const fn room(width: u16) -> usize {
-        width.saturating_sub(FRAME) as usize
+        width.saturating_sub(FRAME_WIDTH) as usize
     }
 
     /// Returns the size of a card with this many lines of this width.
     pub const fn size_for(room: u16, lines: u16) -> Size {
-        Size::new(room + FRAME, lines + 2)
+        Size::new(room + FRAME_WIDTH, lines + 2)
     }
 
     /// Returns the height at which every line is shown. The last one can take the bottom border,
@@ -76,110 +84,192 @@ impl Card {
         if self.is_bare {
             return self.size.height;
         }
-        self.lines.len() as u16 + 1 + u16::from(!self.fault.is_empty())
+        let border_rows = if self.fault.is_empty() { 1 } else { 2 };
+        self.lines.len() as u16 + border_rows
     }
 
     pub(super) fn title_width(&self) -> usize {
-        self.name.1.width() + 1 + self.role.1.first().map_or(0, |role| role.width())
+        let (_, roles) = &self.role;
+        self.name_width() + 1 + roles.first().map_or(0, |role| role.width())
     }
 
-    pub(super) fn draw(&self, at: Rect, canvas: &mut Canvas<'_>) -> CardPlaces {
-        if self.is_bare {
-            at.rows().zip(&self.lines).for_each(|(row, line)| canvas.line(row, line));
-            return CardPlaces { frame: at, lines: at.rows().collect(), ..CardPlaces::default() };
+    fn name_width(&self) -> usize {
+        let (_, name) = &self.name;
+        name.width()
+    }
+
+    /// Returns the name, with the longest wording of the role that fits in `room` columns.
+    fn title(&self, room: usize) -> Spans {
+        let (role_style, roles) = &self.role;
+        let mut title = vec![self.name.clone()];
+        if let Some(role) = roles.iter().find(|role| self.name_width() + 1 + role.width() <= room) {
+            title.push((*role_style, format!(" {role}")));
         }
-        canvas.draw_box(at, self.border.0, self.border.1);
-        let edge = |y: u16| Rect::new(at.x + 1, y, at.width - 2, 1);
-        let (title, has_epoch) = self.draw_top(edge(at.y), canvas);
-        let name = Rect { width: self.name.1.width() as u16, ..title };
-        let role = Rect {
-            x: name.right() + 1,
-            width: title.width.saturating_sub(name.width + 1),
-            ..title
-        };
-        let mut places = CardPlaces { frame: at, name, role, ..CardPlaces::default() };
-        for (line, y) in self.lines.iter().zip(at.y + 1..at.bottom() - 1) {
-            // A line may take the blank before the right wall, and then the one after the left.
-            let indent = u16::from(width(line) < edge(y).width.into());
-            let row = Rect { x: at.x + 1 + indent, width: edge(y).width - indent, ..edge(y) };
+        title
+    }
+
+    /// Returns the longest wording of the fault that fits in `room` columns beside `taken` others.
+    fn fitting_fault(&self, taken: usize, room: usize) -> Option<&String> {
+        self.fault.iter().find(|fault| taken + fault.width() <= room)
+    }
+
+    pub(super) fn draw(&self, frame: Rect, canvas: &mut Canvas<'_>) -> CardPlaces {
+        let mut places = CardPlaces { frame, ..CardPlaces::default() };
+        if self.is_bare {
+            draw_rows(&self.lines, frame, canvas);
+            places.lines = frame.rows().collect();
+            return places;
+        }
+
+        let (border, border_style) = self.border;
+        canvas.draw_box(frame, border, border_style);
+        let inner_row = |y: u16| Rect::new(frame.x + 1, y, frame.width - 2, 1);
+        let epoch_fits_top = self.draw_top_border(inner_row(frame.y), &mut places, canvas);
+
+        for (line, y) in self.lines.iter().zip(frame.y + 1..frame.bottom() - 1) {
+            // A line may take the blank before the right border, and then the one after the left.
+            let mut row = inner_row(y);
+            if width(line) < row.width.into() {
+                row.x += 1;
+                row.width -= 1;
+            }
             canvas.line(row, line);
             places.lines.push(row);
         }
-        let mut bottom = edge(at.bottom() - 1);
-        let fitting =
-            |kept: usize| self.fault.iter().find(|it| it.width() + kept <= bottom.width.into());
-        let kept = if has_epoch { 0 } else { self.epoch.width() + 5 };
-        if let Some(fault) = fitting(kept).or_else(|| fitting(0)) {
-            let fault = [(StyleRole::Active, fault.clone())];
-            places.fault = put_in_border(&fault, bottom, Side::Right, canvas);
-            bottom.width = places.fault.x.saturating_sub(bottom.x + 1);
+
+        // The bottom border is filled from the right: the fault, the tags, and then the footer.
+        let mut free = inner_row(frame.bottom() - 1);
+
+        // If the epoch did not fit at the top, prefer a wording of the fault that leaves room for
+        // it here: a blank on each side of both texts, and one cell of border between them.
+        let epoch_room = if epoch_fits_top { 0 } else { self.epoch.width() + 5 };
+        let room = usize::from(free.width);
+        if let Some(fault) = self.fitting_fault(epoch_room, room).or(self.fitting_fault(0, room)) {
+            let text = [(StyleRole::Active, fault.clone())];
+            places.fault = put_in_border(&text, free, Side::Right, canvas);
+            free.width = places.fault.x.saturating_sub(free.x + 1);
         }
-        for tag in self.tags.iter().rev() {
-            let fits = tag.1.width() + 2 <= bottom.width.into();
-            let at =
-                fits.then(|| put_in_border(std::slice::from_ref(tag), bottom, Side::Right, canvas));
-            bottom.width = at.map_or(bottom.width, |it| it.x.saturating_sub(bottom.x + 2));
-            places.tags.insert(0, at.unwrap_or_default());
-        }
-        let muted = |text: &str| vec![(StyleRole::Muted, text.to_owned())];
-        let foot = match &self.lines[places.lines.len()..] {
-            [] if !has_epoch => muted(&self.epoch),
-            [] => vec![(StyleRole::Border, self.place.clone())],
-            [next, rest @ ..] if self.fault.is_empty() => {
-                let more = muted(&if rest.is_empty() {
-                    String::new()
-                } else {
-                    format!(" +{}", rest.len())
-                });
-                let line = [&next[..], &more].concat();
-                let line = if width(&line) <= bottom.width.into() { &line } else { next };
-                places.lines.push(put_in_border(line, bottom, Side::Left, canvas));
-                return places;
-            }
-            hidden => muted(&format!("+{}", hidden.len())),
+        places.tags = self.draw_tags(&mut free, canvas);
+        self.draw_footer(free, epoch_fits_top, &mut places, canvas);
+        places
+    }
+
+    /// Draws the name, the role and the epoch. Returns false if there is an epoch that did not fit.
+    fn draw_top_border(
+        &self,
+        edge: Rect,
+        places: &mut CardPlaces,
+        canvas: &mut Canvas<'_>,
+    ) -> bool {
+        let room = usize::from(edge.width);
+        let title = self.title(room);
+        let title_place = put_in_border(&title, edge, Side::Left, canvas);
+        places.name = Rect { width: self.name_width() as u16, ..title_place };
+        places.role = Rect {
+            x: places.name.right() + 1,
+            width: title_place.width.saturating_sub(places.name.width + 1),
+            ..title_place
         };
-        if width(&foot) > 0 && width(&foot) + 2 <= bottom.width.into() {
-            put_in_border(&foot, bottom, Side::Left, canvas);
+
+        if self.epoch.is_empty() {
+            return true;
+        }
+        // The two texts need a blank before, between and after them.
+        let epoch_fits = width(&title) + self.epoch.width() + 3 <= room;
+        if epoch_fits {
+            put_in_border(&[(StyleRole::Muted, self.epoch.clone())], edge, Side::Right, canvas);
+        }
+        epoch_fits
+    }
+
+    /// Draws the tags at the right of `free`, which it narrows. Returns the place of each tag, which
+    /// is empty if it did not fit.
+    fn draw_tags(&self, free: &mut Rect, canvas: &mut Canvas<'_>) -> Vec<Rect> {
+        let mut places = vec![Rect::default(); self.tags.len()];
+        for (tag, place) in self.tags.iter().zip(&mut places).rev() {
+            let text = std::slice::from_ref(tag);
+            if width(text) + 2 <= free.width.into() {
+                *place = put_in_border(text, *free, Side::Right, canvas);
+                free.width = place.x.saturating_sub(free.x + 2);
+            }
         }
         places
     }
 
-    /// Draws the name, the role and the epoch. Returns the place of the first two, and whether the epoch fit.
-    fn draw_top(&self, edge: Rect, canvas: &mut Canvas<'_>) -> (Rect, bool) {
-        let (room, name) = (usize::from(edge.width), self.name.1.width());
-        let role = self.role.1.iter().find(|role| name + 1 + role.width() <= room);
-        let mut title = vec![self.name.clone()];
-        title.extend(role.map(|role| (self.role.0, format!(" {role}"))));
-        let at = put_in_border(&title, edge, Side::Left, canvas);
-        let has_epoch = width(&title) + self.epoch.width() + 3 <= room;
-        if has_epoch && !self.epoch.is_empty() {
-            put_in_border(&[(StyleRole::Muted, self.epoch.clone())], edge, Side::Right, canvas);
+    /// Fills the left of the bottom border. Lines that did not fit have priority, then an epoch that
+    /// did not, and then the zone.
+    fn draw_footer(
+        &self,
+        free: Rect,
+        epoch_fits_top: bool,
+        places: &mut CardPlaces,
+        canvas: &mut Canvas<'_>,
+    ) {
+        // Without a fault, the border shows the first hidden line and counts the others (`x = 5
+        // +2`). With a fault, it only counts them.
+        let hidden_lines = &self.lines[places.lines.len()..];
+        if let [next, others @ ..] = hidden_lines
+            && self.fault.is_empty()
+        {
+            let count =
+                if others.is_empty() { String::new() } else { format!(" +{}", others.len()) };
+            let mut line = next.clone();
+            if width(next) + count.width() <= free.width.into() {
+                line.push((StyleRole::Muted, count));
+            }
+            places.lines.push(put_in_border(&line, free, Side::Left, canvas));
+            return;
         }
-        (at, has_epoch || self.epoch.is_empty())
+
+        let footer = if !hidden_lines.is_empty() {
+            [(StyleRole::Muted, format!("+{}", hidden_lines.len()))]
+        } else if !epoch_fits_top {
+            [(StyleRole::Muted, self.epoch.clone())]
+        } else {
+            [(StyleRole::Border, self.zone.clone())]
+        };
+        if width(&footer) > 0 && width(&footer) + 2 <= free.width.into() {
+            put_in_border(&footer, free, Side::Left, canvas);
+        }
     }
 
-    /// Draws the card as one row. Its lines start after a column for titles of this width.
-    pub(super) fn draw_row(&self, at: Rect, titles: usize, canvas: &mut Canvas<'_>) -> CardPlaces {
-        let room = usize::from(at.width);
-        let mut row = vec![self.name.clone()];
-        let role = self.role.1.iter().find(|role| width(&row) + 1 + role.width() <= room);
-        row.extend(role.map(|role| (self.role.0, format!(" {role}"))));
-        row.push((StyleRole::Text, " ".repeat(titles.min(room / 2).saturating_sub(width(&row)))));
-        let fault = self.fault.iter().find(|fault| width(&row) + 2 + fault.width() <= room);
-        let parts = fault.map(|fault| vec![(StyleRole::Active, fault.clone())]).into_iter();
-        let muted = [&self.epoch, &self.place].map(|text| vec![(StyleRole::Muted, text.clone())]);
-        for part in parts.chain(self.lines.iter().cloned()).chain(muted) {
-            if width(&part) > 0 && width(&row) + 2 + width(&part) <= room {
-                row.push((StyleRole::Text, "  ".to_owned()));
-                row.extend(part);
-            }
+    /// Draws the card as one row of a list, whose column of titles is `title_width` wide.
+    pub(super) fn draw_row(
+        &self,
+        area: Rect,
+        title_width: usize,
+        canvas: &mut Canvas<'_>,
+    ) -> CardPlaces {
+        let room = usize::from(area.width);
+        let mut row = self.title(room);
+        // Line up what follows the titles, but pad no further than half of the row.
+        let padding = title_width.min(room / 2).saturating_sub(width(&row));
+        row.push((StyleRole::Text, " ".repeat(padding)));
+
+        if let Some(fault) = self.fitting_fault(width(&row) + 2, room) {
+            append_if_fits(&mut row, &[(StyleRole::Active, fault.clone())], room);
         }
-        canvas.line(at, &row);
-        CardPlaces { frame: at, ..CardPlaces::default() }
+        for line in &self.lines {
+            append_if_fits(&mut row, line, room);
+        }
+        for text in [&self.epoch, &self.zone] {
+            append_if_fits(&mut row, &[(StyleRole::Muted, text.clone())], room);
+        }
+
+        canvas.line(area, &row);
+        CardPlaces { frame: area, ..CardPlaces::default() }
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// Appends text after two spaces, unless it is empty or would make the row wider than `room`.
+fn append_if_fits(row: &mut Spans, text: &[(StyleRole, String)], room: usize) {
+    if width(text) > 0 && width(row) + 2 + width(text) <= room {
+        row.push((StyleRole::Text, "  ".to_owned()));
+        row.extend_from_slice(text);
+    }
+}
+
+#[derive(Clone, Copy)]
 enum Side {
     Left,
     Right,
@@ -193,14 +283,23 @@ fn put_in_border(
     canvas: &mut Canvas<'_>,
 ) -> Rect {
     let length = (width(text) as u16).min(edge.width);
-    let (before, after) = (u16::from(length < edge.width), u16::from(length + 2 <= edge.width));
-    let x = if side == Side::Left { edge.x + before } else { edge.right() - after - length };
-    let at = Rect { x, width: length, ..edge };
-    for (x, is_blank) in [(at.x - 1, before > 0), (at.right(), after > 0)] {
-        if is_blank {
-            canvas.glyph(x, at.y, ' ', StyleRole::Text);
-        }
+    let spare = edge.width - length;
+    let has_blank_before = spare >= 1;
+    let has_blank_after = spare >= 2;
+    let x = match side {
+        Side::Left if has_blank_before => edge.x + 1,
+        Side::Left => edge.x,
+        Side::Right if has_blank_after => edge.right() - length - 1,
+        Side::Right => edge.right() - length,
+    };
+
+    let place = Rect { x, width: length, ..edge };
+    if has_blank_before {
+        canvas.glyph(place.x - 1, place.y, ' ', StyleRole::Text);
     }
-    canvas.line(at, text);
-    at
+    if has_blank_after {
+        canvas.glyph(place.right(), place.y, ' ', StyleRole::Text);
+    }
+    canvas.line(place, text);
+    place
 }

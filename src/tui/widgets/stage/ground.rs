@@ -1,19 +1,30 @@
-//! What each cell of the stage is used for, so that nothing is drawn over something more important.
+//! The `Ground` is the map of a stage that is being drawn: where its cards (the boxes of nodes) and
+//! the walls of its partitions are, and what each cell is used for. Drawing code consults it so that
+//! nothing covers something more important.
 
 use ratatui::layout::{Position, Rect};
 
 use crate::tui::widgets::canvas::Canvas;
 
-/// The use of a cell. Each may be drawn over those before it.
+/// The costs by which `path` compares routes for a line. A dot is *blocked* if it is inside a third
+/// card (one at neither end of the line) or another group's wall, and *grazing* if it is just above
+/// or below a third card.
+const BLOCKED_COST: usize = 12;
+const GRAZING_COST: usize = 1;
+/// A line leaves a port only for a card that is more than this many columns to its right.
+const PORT_CLEARANCE: u16 = 4;
+
+/// What a cell is used for. Each layer may be drawn over those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Use {
+pub(super) enum Layer {
     Free,
     /// A line, which a label may cover if it has no better place.
     Line,
+    /// A frame around a group, or anything else that a mark may cover but a line may not.
     Fence,
-    /// A wall or a cut, at which a lost message dies.
+    /// The wall of a partition, or one across a single link.
     Wall,
-    /// A label or a mark.
+    /// A message's label or mark.
     Text,
     Card,
 }
@@ -23,125 +34,184 @@ pub(super) struct Ground {
     pub area: Rect,
     /// The frame of each card.
     pub frames: Vec<Rect>,
-    /// The card and the row of each port.
-    pub ports: Vec<(usize, Rect)>,
-    /// The members of each wall, and the parts of the area that it encloses.
-    pub yards: Vec<(Vec<usize>, Vec<Rect>)>,
-    /// The cells at which single links are cut, with the cards at their ends.
-    pub cuts: Vec<((usize, usize), Position)>,
-    /// The place towards which lines bend to avoid cards. In a grid there are too many to avoid.
+    pub ports: Vec<Port>,
+    pub enclosures: Vec<Enclosure>,
+    pub cuts: Vec<CutPlace>,
+    /// The place towards which lines bend to avoid cards. It is `None` for a large cluster, which
+    /// has too many to avoid.
     pub middle: Option<Rect>,
     pub is_grid: bool,
     /// The labels and arrowheads drawn so far, each with the index of its packet.
-    pub handles: Vec<(usize, Rect)>,
+    pub packet_places: Vec<(usize, Rect)>,
     /// The labels of the gaps in walls, which messages may cross.
     pub gate_labels: Vec<Rect>,
-    uses: Vec<Use>,
+    /// The layer of each cell, row by row.
+    layers: Vec<Layer>,
+}
+
+/// One row of a card at which messages can end, such as one client's line on the card of all
+/// clients.
+#[derive(Debug)]
+pub(super) struct Port {
+    pub card: usize,
+    pub row: Rect,
+}
+
+/// The inside of a partition's wall.
+#[derive(Debug)]
+pub(super) struct Enclosure {
+    pub cards: Vec<usize>,
+    /// Overlapping rectangles that make up its area.
+    pub parts: Vec<Rect>,
+}
+
+impl Enclosure {
+    pub fn contains(&self, at: Position) -> bool {
+        self.parts.iter().any(|part| part.contains(at))
+    }
+}
+
+/// The cell at which the link between two cards is cut.
+#[derive(Debug)]
+pub(super) struct CutPlace {
+    pub from: usize,
+    pub to: usize,
+    pub cell: Position,
+}
+
+/// One end of a line.
+pub(super) struct Endpoint {
+    pub card: usize,
+    /// The part of the card at which the line aims.
+    pub target: Rect,
 }
 
 impl Ground {
     pub fn new(area: Rect, frames: Vec<Rect>) -> Ground {
-        let uses = vec![Use::Free; area.area() as usize];
-        let (ports, yards, cuts) = (Vec::new(), Vec::new(), Vec::new());
         let mut ground = Ground {
             area,
-            frames: frames.clone(),
-            ports,
-            yards,
-            cuts,
+            frames: Vec::new(),
+            ports: Vec::new(),
+            enclosures: Vec::new(),
+            cuts: Vec::new(),
             middle: None,
             is_grid: false,
-            handles: Vec::new(),
+            packet_places: Vec::new(),
             gate_labels: Vec::new(),
-            uses,
+            layers: vec![Layer::Free; area.area() as usize],
         };
-        frames.into_iter().for_each(|frame| ground.fill(frame, Use::Card));
+        for &frame in &frames {
+            ground.fill(frame, Layer::Card);
+        }
+        ground.frames = frames;
         ground
     }
 
-    /// Returns the ground of a picture that is already drawn, in which only blank cells are free.
-    /// A mark may pass over what is there, except for the `frames`.
+    /// Returns the ground of a picture that is already drawn, in which only blank cells are free. A
+    /// *mark*, the glyph of a moving message, may pass over what is there, except for the `frames`.
     pub fn around_text(area: Rect, frames: Vec<Rect>, canvas: &Canvas<'_>) -> Ground {
         let mut ground = Ground::new(area, frames);
         for row in area.rows() {
             let taken: Vec<bool> = row.positions().map(|at| !canvas.is_blank(at.x, at.y)).collect();
             for (x, at) in row.positions().enumerate() {
                 // A single blank is part of the text around it.
-                if taken[x] || x > 0 && taken[x - 1] && taken.get(x + 1) == Some(&true) {
-                    ground.set(at, ground.get(at).max(Use::Fence));
+                let is_within_text = x > 0 && taken[x - 1] && taken.get(x + 1) == Some(&true);
+                if taken[x] || is_within_text {
+                    ground.set(at, ground.layer(at).max(Layer::Fence));
                 }
             }
         }
         ground
     }
 
-    /// Returns the card at one end of a line, and the area at which the line aims. A port has a line
-    /// of its own only to a card that is far enough to its right.
-    pub fn end(&self, own: usize, other: usize) -> Option<(usize, Rect)> {
-        let Some(port) = own.checked_sub(self.frames.len()) else {
-            return Some((own, self.frames[own]));
+    /// Locates one end of the line from `end` to `other_end`. Each is the index of a card, or of a
+    /// port counted after the cards.
+    pub fn endpoint(&self, end: usize, other_end: usize) -> Option<Endpoint> {
+        if let Some(&frame) = self.frames.get(end) {
+            return Some(Endpoint { card: end, target: frame });
+        }
+
+        let &Port { card, row } = self.ports.get(end - self.frames.len())?;
+        let other_frame = self.frames.get(other_end)?;
+        // Aim at the right end of the port's row if the other card is well to the right. Otherwise,
+        // aim at the port's whole card.
+        let target = if other_frame.x > row.right() + PORT_CLEARANCE {
+            Rect { x: row.right() - 1, width: 1, ..row }
+        } else {
+            self.frames[card]
         };
-        let (card, row) = *self.ports.get(port)?;
-        let is_clear = self.frames.get(other)?.x > row.right() + 4;
-        Some((
-            card,
-            if is_clear { Rect { x: row.right() - 1, width: 1, ..row } } else { self.frames[card] },
-        ))
+        Some(Endpoint { card, target })
+    }
+
+    pub fn enclosure_of(&self, card: usize) -> Option<&Enclosure> {
+        self.enclosures.iter().find(|enclosure| enclosure.cards.contains(&card))
     }
 
     /// Returns whether the stage is so low that lines run close together.
     pub const fn is_low(&self) -> bool {
-        self.area.height < super::LOW_BELOW
+        self.area.height < super::LOW_HEIGHT
     }
 
     /// Returns whether the stage is so narrow that labels may touch the cards.
     pub const fn is_narrow(&self) -> bool {
-        self.area.width < super::NARROW_BELOW
+        self.area.width < super::NARROW_WIDTH
     }
 
     fn index(&self, at: Position) -> Option<usize> {
-        let (x, y) = (at.x.wrapping_sub(self.area.x), at.y.wrapping_sub(self.area.y));
-        (x < self.area.width && y < self.area.height)
-            .then(|| usize::from(y) * usize::from(self.area.width) + usize::from(x))
+        let x = at.x.wrapping_sub(self.area.x);
+        let y = at.y.wrapping_sub(self.area.y);
+        if x >= self.area.width || y >= self.area.height {
+            return None;
+        }
+        Some(usize::from(y) * usize::from(self.area.width) + usize::from(x))
     }
 
-    /// Returns the use of a cell. Nothing can be drawn outside the area, as on a card.
-    pub fn get(&self, at: Position) -> Use {
-        self.index(at).map_or(Use::Card, |index| self.uses[index])
+    /// Returns the layer of a cell. Cells outside the area count as cards, so nothing is drawn there.
+    pub fn layer(&self, at: Position) -> Layer {
+        self.index(at).map_or(Layer::Card, |index| self.layers[index])
     }
 
-    pub fn set(&mut self, at: Position, to: Use) {
+    pub fn is_all(&self, area: Rect, layer: Layer) -> bool {
+        area.positions().all(|at| self.layer(at) == layer)
+    }
+
+    pub fn set(&mut self, at: Position, layer: Layer) {
         if let Some(index) = self.index(at) {
-            self.uses[index] = to;
+            self.layers[index] = layer;
         }
     }
 
-    pub fn fill(&mut self, area: Rect, to: Use) {
-        let area = area.intersection(self.area);
-        for row in area.rows() {
+    pub fn fill(&mut self, area: Rect, layer: Layer) {
+        for row in area.intersection(self.area).rows() {
             if let Some(first) = self.index(row.as_position()) {
-                self.uses[first..first + usize::from(row.width)].fill(to);
+                self.layers[first..first + usize::from(row.width)].fill(layer);
             }
         }
     }
 
-    /// Returns how much a line between two cards should avoid a cell. The worst is a third card,
-    /// or the yard of a wall around neither of the two. Running along a third card is bad too.
-    pub fn hindrance(&self, at: Position, ends: [usize; 2]) -> usize {
-        let is_foreign = |members: &[usize]| ends.iter().all(|end| !members.contains(end));
-        let mut foreign = self.yards.iter().filter(|(members, _)| is_foreign(members));
-        if self.get(at) == Use::Card
-            || foreign.any(|(_, yard)| yard.iter().any(|it| it.contains(at)))
-        {
-            return 12;
+    /// Returns what it costs a line between the cards `ends` to pass through a cell.
+    pub fn crossing_cost(&self, at: Position, ends: [usize; 2]) -> usize {
+        if self.layer(at) == Layer::Card || self.is_in_other_enclosure(at, ends) {
+            return BLOCKED_COST;
         }
-        let is_third = |at: Position| {
-            self.get(at) == Use::Card
-                && self.area.contains(at)
-                && !ends.iter().any(|end| self.frames[*end].contains(at))
-        };
-        usize::from(
-            [at.y.wrapping_sub(1), at.y + 1].into_iter().any(|y| is_third(Position::new(at.x, y))),
-        )
+        let above = Position::new(at.x, at.y.wrapping_sub(1));
+        let below = Position::new(at.x, at.y + 1);
+        if self.is_third_card(above, ends) || self.is_third_card(below, ends) {
+            return GRAZING_COST;
+        }
+        0
+    }
+
+    /// Returns whether a cell is inside a wall that surrounds neither of the cards `ends`.
+    fn is_in_other_enclosure(&self, at: Position, ends: [usize; 2]) -> bool {
+        self.enclosures.iter().any(|enclosure| {
+            !ends.iter().any(|end| enclosure.cards.contains(end)) && enclosure.contains(at)
+        })
+    }
+
+    fn is_third_card(&self, at: Position, ends: [usize; 2]) -> bool {
+        self.layer(at) == Layer::Card
+            && self.area.contains(at)
+            && !ends.iter().any(|end| self.frames[*end].contains(at))
     }
 }

@@ -1,11 +1,12 @@
-//! The stage: cards on a ring, and the messages that travel between them.
+//! The *stage*: a picture of a small cluster, with a box for each node and arrows for messages.
 //!
-//! It draws every small cluster; service graphs and large clusters have their own code. It takes
-//! plain data and knows no run, so the lab (`overview::cluster`) and a lesson's cast (`cast::cards`)
-//! each fill in a `Stage`.
+//! A box is a `Card`, and its place is its *seat*. A message is a `Packet`. A `Fence` is a line
+//! around some cards, such as the wall of a partition. The input is plain data, so the lab
+//! (`overview::cluster`) and lessons (`cast::cards`) each fill in a `Stage`. Service graphs and large
+//! clusters have their own code.
 //!
-//! `ring` or `grid` places the cards, `card` draws one, and `fence` draws walls and frames around them.
-//! `path` finds the way between two cards, and `traffic` draws messages on it in Braille `dots`.
+//! `ring` or `grid` seats the cards. `path` finds the way between two of them, and `traffic` draws
+//! messages on it in Braille `dots`, with `labels`. `ground` records what each cell is used for.
 
 mod card;
 mod dots;
@@ -13,6 +14,7 @@ mod fence;
 mod grid;
 mod ground;
 mod labels;
+mod outline;
 mod path;
 mod ring;
 #[cfg(test)]
@@ -22,15 +24,15 @@ mod traffic;
 pub(crate) use card::{Card, CardPlaces};
 pub(crate) use fence::{Cut, Fence, FenceKind};
 pub(crate) use grid::Seat;
-use ground::Ground;
+use ground::{Ground, Port};
 use ratatui::layout::{Rect, Size};
-pub(crate) use traffic::{ARROW_MARK, Fate, Ink, LIE_MARK, Loss, Packet, mark};
+pub(crate) use traffic::{ARROW_MARK, Colours, Delivery, FORGED_MARK, Loss, Packet, mark};
 
 use super::canvas::Canvas;
 
-/// The height and the width below which a stage leaves out what it can do without.
-pub(crate) const LOW_BELOW: u16 = 15;
-pub(crate) const NARROW_BELOW: u16 = 54;
+/// Below this height or width, a stage leaves out optional details.
+pub(crate) const LOW_HEIGHT: u16 = 15;
+pub(crate) const NARROW_WIDTH: u16 = 54;
 
 /// Everything that one picture shows. Its parts refer to cards by their index.
 #[derive(Clone, Debug, Default)]
@@ -38,7 +40,8 @@ pub(crate) struct Stage {
     pub cards: Vec<Card>,
     /// The clients and monitors, which share the left of the ring, from the top.
     pub outsiders: Vec<usize>,
-    /// Lines of cards at which messages can end, as (card, line). They are numbered after the cards.
+    /// Single lines of cards at which messages can end, as (card, line). A packet refers to port
+    /// `i` by the index `cards.len() + i`.
     pub ports: Vec<(usize, u16)>,
     /// The most important first, as they get the first choice of a place for their label.
     pub packets: Vec<Packet>,
@@ -54,12 +57,11 @@ pub(crate) struct Drawing {
     pub cards: Vec<CardPlaces>,
     /// The packets for whose label there was no room. Only their marks say what they are.
     pub unlabelled: Vec<usize>,
-
     /// The cells of the fences.
     #[cfg(test)]
     pub walls: Vec<Rect>,
     /// The labels and arrowheads, each with the index of its packet.
-    pub handles: Vec<(usize, Rect)>,
+    pub packet_places: Vec<(usize, Rect)>,
 }
 
 /// The places of the cards.
@@ -76,26 +78,23 @@ pub(crate) struct Seating {
 impl Stage {
     /// Seats the cards on a ring, if they fit.
     pub fn ring(&self, area: Rect) -> Option<Seating> {
-        let order = self.order();
-        let sizes: Vec<Size> = order.iter().map(|card| self.cards[*card].size).collect();
-        let mut seats = vec![Rect::default(); order.len()];
-        for (card, seat) in order.iter().zip(ring::around(area, &sizes, self.outsiders.len())?) {
-            seats[*card] = seat;
-        }
-        Some(Seating { area, seats, middle: area, is_grid: false })
+        let order = self.seat_order();
+        let seats = ring::around(area, &self.sizes_of(&order), self.outsiders.len())?;
+        Some(Seating { area, seats: by_card(&order, seats), middle: area, is_grid: false })
     }
 
     /// Seats three cards in the corners of a triangle, the first at the top.
     pub fn triangle(&self, area: Rect) -> Option<Seating> {
-        let [top, right, left] =
-            [self.cards.first()?, self.cards.get(1)?, self.cards.get(2)?].map(|it| it.size);
-        let at =
-            |x: u16, y: u16, size: Size| Rect::new(area.x + x, area.y + y, size.width, size.height);
-        let seats = vec![
-            at(area.width.checked_sub(top.width)? / 2, 0, top),
-            at(area.width.checked_sub(right.width)?, area.height.checked_sub(right.height)?, right),
-            at(0, area.height.checked_sub(left.height)?, left),
-        ];
+        let [top, right, left, ..] = &self.cards[..] else { return None };
+        let top_x = area.width.checked_sub(top.size.width)? / 2;
+        let right_x = area.width.checked_sub(right.size.width)?;
+        let right_y = area.height.checked_sub(right.size.height)?;
+        let left_y = area.height.checked_sub(left.size.height)?;
+
+        let seat = |card: &Card, x: u16, y: u16| {
+            Rect::new(area.x + x, area.y + y, card.size.width, card.size.height)
+        };
+        let seats = vec![seat(top, top_x, 0), seat(right, right_x, right_y), seat(left, 0, left_y)];
         Some(Seating { area, seats, middle: area, is_grid: true })
     }
 
@@ -111,27 +110,22 @@ impl Stage {
     /// Seats the cards in rows from the top, for an area that is too flat for a ring. The last
     /// rows may lie beneath the area.
     pub fn rows(&self, area: Rect) -> Seating {
-        let order = self.order();
-        let sizes: Vec<Size> = order.iter().map(|card| self.cards[*card].size).collect();
-        let mut seats = vec![Rect::default(); order.len()];
-        for (card, seat) in order.iter().zip(ring::in_rows(area, &sizes)) {
-            seats[*card] = seat;
-        }
-        Seating {
-            area,
-            seats,
-            middle: Rect { y: area.bottom(), height: 1, ..area },
-            is_grid: false,
-        }
+        let order = self.seat_order();
+        let seats = ring::in_rows(area, &self.sizes_of(&order));
+        let middle = Rect { y: area.bottom(), height: 1, ..area };
+        Seating { area, seats: by_card(&order, seats), middle, is_grid: false }
     }
 
     /// Lists the cards in the order of their seats. The members of a fence move up to its first
     /// one, so that one line can enclose them.
-    fn order(&self) -> Vec<usize> {
+    fn seat_order(&self) -> Vec<usize> {
         let mut order: Vec<usize> = self.outsiders.clone();
         for card in 0..self.cards.len() {
-            let fence = self.fences.iter().find(|fence| fence.members.contains(&card));
-            for member in fence.map_or(std::slice::from_ref(&card), |fence| &fence.members) {
+            let group = match self.fences.iter().find(|fence| fence.members.contains(&card)) {
+                Some(fence) => &fence.members[..],
+                None => &[card],
+            };
+            for member in group {
                 if !order.contains(member) {
                     order.push(*member);
                 }
@@ -140,43 +134,58 @@ impl Stage {
         order
     }
 
+    fn sizes_of(&self, cards: &[usize]) -> Vec<Size> {
+        cards.iter().map(|card| self.cards[*card].size).collect()
+    }
+
+    /// Draws the fences, then the cards, and then the messages.
     pub fn draw(&self, seating: &Seating, canvas: &mut Canvas<'_>) -> Drawing {
         let frames = ring::grown(seating, &self.cards);
         let mut ground = Ground::new(seating.area, frames.clone());
         ground.middle = Some(seating.middle);
         ground.is_grid = seating.is_grid;
-        ground.ports = self
-            .ports
-            .iter()
-            .map(|&(card, line)| {
-                let at = frames[card];
-                (
-                    card,
-                    Rect { y: at.y + u16::from(!self.cards[card].is_bare) + line, height: 1, ..at },
-                )
-            })
-            .collect();
-        let outlines = fence::lay(self, &mut ground);
+        for &(card, line) in &self.ports {
+            let border_rows = u16::from(!self.cards[card].is_bare);
+            let row = Rect { y: frames[card].y + border_rows + line, height: 1, ..frames[card] };
+            ground.ports.push(Port { card, row });
+        }
+
+        let outlines = outline::lay_out(&self.fences, &mut ground);
         fence::draw(self, &outlines, &mut ground, canvas);
-        let cards = self.cards.iter().zip(frames).map(|(card, at)| card.draw(at, canvas)).collect();
+        let mut cards = Vec::new();
+        for (card, frame) in self.cards.iter().zip(frames) {
+            cards.push(card.draw(frame, canvas));
+        }
         let unlabelled = traffic::draw(&self.packets, &self.links, &mut ground, canvas);
         fence::erase_crossed_labels(&ground, canvas);
+
         Drawing {
             cards,
             unlabelled,
             #[cfg(test)]
             walls: outlines.iter().flatten().map(|at| Rect::new(at.x, at.y, 1, 1)).collect(),
-            handles: ground.handles,
+            packet_places: ground.packet_places,
         }
     }
 
     /// Draws each card as one row, for an area in which no seating fits.
     pub fn draw_list(&self, area: Rect, canvas: &mut Canvas<'_>) -> Drawing {
-        let titles = self.cards.iter().map(Card::title_width).max().unwrap_or(0);
-        let rows = self.cards.iter().zip(area.rows());
-        let cards = rows.map(|(card, at)| card.draw_row(at, titles, canvas)).collect();
+        let title_width = self.cards.iter().map(Card::title_width).max().unwrap_or(0);
+        let mut cards = Vec::new();
+        for (card, row) in self.cards.iter().zip(area.rows()) {
+            cards.push(card.draw_row(row, title_width, canvas));
+        }
         Drawing { cards, ..Drawing::default() }
     }
+}
+
+/// Reorders seats that were made for the cards in `order`, so that each is at its card's index.
+fn by_card(order: &[usize], seats: Vec<Rect>) -> Vec<Rect> {
+    let mut reordered = vec![Rect::default(); order.len()];
+    for (&card, seat) in order.iter().zip(seats) {
+        reordered[card] = seat;
+    }
+    reordered
 }
 
 impl Seating {
@@ -187,12 +196,16 @@ impl Seating {
 
     /// Returns the fewest columns between two cards that are side by side.
     pub fn least_gap(&self) -> u16 {
-        let pairs =
-            self.seats.iter().flat_map(|one| self.seats.iter().map(move |other| (one, other)));
-        let beside = pairs.filter(|(one, other)| {
-            one.x < other.x && one.y < other.bottom() && other.y < one.bottom()
-        });
-        beside.map(|(one, other)| other.x.saturating_sub(one.right())).min().unwrap_or(u16::MAX)
+        let mut least = u16::MAX;
+        for left in &self.seats {
+            for right in &self.seats {
+                let shares_rows = left.y < right.bottom() && right.y < left.bottom();
+                if left.x < right.x && shares_rows {
+                    least = least.min(right.x.saturating_sub(left.right()));
+                }
+            }
+        }
+        least
     }
 
     pub fn fits(&self) -> bool {

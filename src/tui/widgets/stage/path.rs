@@ -1,46 +1,51 @@
-//! The way from one card to another, in Braille dots, of which a cell has two by four.
+//! Finds the path of a line between two *cards*, the boxes that show nodes on a ring or a grid.
 //!
-//! Nothing is routed. A path is straight, unless it would meet a third card or be too short to
-//! follow. It then bends round the rim of the ring, or else towards its middle.
+//! Coordinates are in Braille dots, of which a cell has two by four. There is no general routing: a
+//! few Bézier curves are tried, and the one that meets the fewest obstacles is used. A path is
+//! straight, unless it would meet a third card or be too short to follow. It then bends round the rim
+//! of the ring, or else towards its middle.
+//!
+//! Paths between the same two cards run side by side in *lanes*. A `Rect` is measured in cells, so
+//! its `x` is multiplied by 2 and its `y` by 4 to get dots.
 
 use ratatui::layout::{Position, Rect};
 
 use super::ground::Ground;
 
-pub(super) type Dot = (i32, i32);
-type Point = (f32, f32);
-
 /// How far a path may bend, as shares of the distance from its midpoint to the stage's middle.
-const PULLS: [f32; 4] = [0.5, 1.0, 1.5, 2.0];
+const BENDS: [f32; 4] = [0.5, 1.0, 1.5, 2.0];
 /// The length in dots below which a path is hard to follow.
 const LENGTH_MIN: usize = 22;
-/// The same for a level or upright arrow.
-const ARROW_MIN: usize = 4;
+/// The same for a horizontal or vertical arrow.
+const STRAIGHT_ARROW_LENGTH_MIN: usize = 4;
+/// The cost of each dot by which a path is too short.
+const TOO_SHORT_COST: usize = 2;
+/// The cost of each place that a curve is down the list of candidates.
+const RANK_COST: usize = 3;
 /// The distance in dots between two paths that run side by side.
-const LANE: f32 = 5.0;
+const LANE_WIDTH: f32 = 5.0;
+/// The lane of a path that is not moved sideways.
+pub(super) const MIDDLE_LANE: f32 = 0.0;
+/// The height of a cell, in dots.
+const ROW_DOTS: f32 = 4.0;
+/// The direction at a dot is measured between the dots this far before and after it.
+const HEADING_REACH: usize = 6;
 
+/// The `(x, y)` of a dot, or the difference between two.
+pub(super) type Dot = (i32, i32);
+
+/// Returns the cell that contains a dot.
 pub(super) fn cell((x, y): Dot) -> Position {
     Position::new((x.max(0) / 2) as u16, (y.max(0) / 4) as u16)
 }
 
-fn centre(of: Rect) -> Point {
-    let (x, y) = (f32::from(of.x) * 2.0, f32::from(of.y) * 4.0);
-    (x + f32::from(of.width), y + f32::from(of.height) * 2.0)
-}
-
-/// Returns the point of a card at which a path to `other` aims. On a wide card, the middle would
-/// make every path run along its border.
-fn anchor(card: Rect, other: Rect) -> Point {
-    let ((x, y), towards) = (centre(card), centre(other));
-    let across = (f32::from(card.width) - f32::from(card.height) * 2.0).max(0.0);
-    let down = (f32::from(card.height) * 2.0 - 4.0).max(0.0);
-    let moved = |from: f32, to: f32, most: f32| from + ((to - from) / 4.0).clamp(-most, most);
-    // Cards of different heights in one row are joined by a level line.
-    let is_beside = card.y < other.bottom() && other.y < card.bottom();
-    let level =
-        centre(if (card.height, card.x) < (other.height, other.x) { card } else { other }).1;
-    let is_level = is_beside && (y - towards.1).abs() <= 4.0;
-    (moved(x, towards.0, across), if is_level { level } else { moved(y, towards.1, down) })
+/// What a path is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// A link, or the way of a moving message, which must be long enough to follow.
+    Line,
+    /// An arrow that is drawn all at once, and so may be short.
+    Arrow,
 }
 
 #[derive(Clone, Debug)]
@@ -48,62 +53,42 @@ pub(super) struct Path {
     /// The dots between the two cards, of which there is at least one.
     pub dots: Vec<Dot>,
     /// The frame of the card at its end.
-    to: Rect,
+    destination: Rect,
 }
 
 impl Path {
-    /// Finds the path between two cards. `lane` moves it sideways, by a number of lanes. Both
-    /// directions of a lane are the same dots. An arrow may be short, since it need not be followed.
+    /// Finds the path between two cards. `lane` moves it sideways, by a number of lanes.
     pub fn between(
         ground: &Ground,
         (from, to): (usize, usize),
         lane: f32,
-        is_arrow: bool,
+        purpose: Purpose,
     ) -> Option<Path> {
-        let (low, high) = (from.min(to), from.max(to));
-        let [(first, one), (second, other)] = [ground.end(low, high)?, ground.end(high, low)?];
-        let (ends, frames) = ([first, second], [first, second].map(|card| ground.frames[card]));
-        // In a grid, a level line would run through the nodes between its ends.
-        let is_between =
-            |it: &Rect| it.y == one.y && one.x.min(other.x) < it.x && it.x < one.x.max(other.x);
-        let is_crowded =
-            ground.middle.is_none() && one.y == other.y && ground.frames.iter().any(is_between);
-        let lane = if is_crowded { if lane > 0.0 { 1.0 } else { -1.0 } } else { lane };
-        let least = LENGTH_MIN.min(usize::from(ground.area.width * 2 / 5));
-        let is_square = one.y == other.y || one.x == other.x;
-        let least = match is_arrow {
-            true if is_square => ARROW_MIN,
-            true if ground.is_low() => least / 2,
-            _ => least,
+        // The search starts at the lower index, so that both directions of a lane are the same dots.
+        let low = from.min(to);
+        let high = from.max(to);
+        let start = ground.endpoint(low, high)?;
+        let end = ground.endpoint(high, low)?;
+        let search =
+            Search { ground, cards: [start.card, end.card], start: start.target, end: end.target };
+
+        let mut dots = match ground.middle {
+            Some(middle) => search.cheapest_dots(centre(middle), lane, purpose),
+            None => search.straight_dots(lane),
         };
-        let mut best: Option<(usize, Vec<Dot>)> = None;
-        for (rank, points) in candidates(one, other, ground.middle).into_iter().enumerate() {
-            let mut dots = curve(in_lane(points, lane));
-            dots.retain(|dot| !frames[0].contains(cell(*dot)) && !frames[1].contains(cell(*dot)));
-            if ground.middle.is_none() {
-                best = Some((0, dots));
-                break;
-            }
-            let hindrance: usize = dots.iter().map(|dot| ground.hindrance(cell(*dot), ends)).sum();
-            let flaws = hindrance + 2 * least.saturating_sub(dots.len());
-            let cost = flaws + 3 * rank;
-            if best.as_ref().is_none_or(|(lowest, _)| cost < *lowest) {
-                best = Some((cost, dots));
-            }
-            if flaws == 0 {
-                break;
-            }
+        if dots.is_empty() {
+            return None;
         }
-        let (_, mut dots) = best.filter(|(_, dots)| !dots.is_empty())?;
         if from > to {
             dots.reverse();
         }
-        Some(Path { dots, to: frames[usize::from(from < to)] })
+        let last_card = if from < to { end.card } else { start.card };
+        Some(Path { dots, destination: ground.frames[last_card] })
     }
 
     /// Returns the index of the dot at a share of the way, from 0 to 1.
     pub fn index_at(&self, share: f32) -> usize {
-        ((self.dots.len() - 1) as f32 * share.clamp(0.0, 1.0)).round() as usize
+        (self.last_index() as f32 * share.clamp(0.0, 1.0)).round() as usize
     }
 
     pub fn cell(&self, index: usize) -> Position {
@@ -112,97 +97,304 @@ impl Path {
 
     /// Returns the direction of travel at a dot.
     pub fn heading(&self, index: usize) -> Dot {
-        let last = self.dots.len() - 1;
-        let (before, after) = (self.dots[index.saturating_sub(6)], self.dots[last.min(index + 6)]);
-        (after.0 - before.0, after.1 - before.1)
+        let (x_before, y_before) = self.dots[index.saturating_sub(HEADING_REACH)];
+        let (x_after, y_after) = self.dots[self.last_index().min(index + HEADING_REACH)];
+        (x_after - x_before, y_after - y_before)
     }
 
     /// Returns the arrowhead that points along the path at a dot.
-    pub fn pointer(&self, index: usize) -> char {
+    pub fn arrowhead_at(&self, index: usize) -> char {
         let (dx, dy) = self.heading(index);
-        match (dx.abs() > dy.abs(), dx > 0, dy > 0) {
-            (true, true, _) => '►',
-            (true, false, _) => '◄',
-            (false, _, true) => '▼',
-            (false, _, false) => '▲',
+        if dx.abs() > dy.abs() {
+            if dx > 0 { '►' } else { '◄' }
+        } else if dy > 0 {
+            '▼'
+        } else {
+            '▲'
         }
     }
 
     /// Returns the arrowhead for the path's end, which points into the card there.
     pub fn arrowhead(&self) -> char {
-        let (at, to) = (self.cell(usize::MAX), self.to);
-        let (dx, dy) = self.heading(self.dots.len() - 1);
-        let is_beside = (to.y..to.bottom()).contains(&at.y);
-        let is_at_corner = !is_beside && !(to.x..to.right()).contains(&at.x);
-        match (is_beside || is_at_corner && dx.abs() > dy.abs(), at.x < to.x, at.y < to.y) {
-            (true, true, _) => '►',
-            (true, false, _) => '◄',
-            (false, _, true) => '▼',
-            (false, _, false) => '▲',
+        let card = self.destination;
+        let tip = self.cell(self.last_index());
+        let (dx, dy) = self.heading(self.last_index());
+        // Point sideways from beside the card, and up or down from below or above it. Off a corner,
+        // follow the main direction of travel.
+        let is_beside = (card.y..card.bottom()).contains(&tip.y);
+        let is_at_corner = !is_beside && !(card.x..card.right()).contains(&tip.x);
+        if is_beside || (is_at_corner && dx.abs() > dy.abs()) {
+            if tip.x < card.x { '►' } else { '◄' }
+        } else if tip.y < card.y {
+            '▼'
+        } else {
+            '▲'
         }
+    }
+
+    const fn last_index(&self) -> usize {
+        self.dots.len() - 1
     }
 }
 
-/// Lists the curves that could join two cards, best first, as their start, control point and end.
-fn candidates(one: Rect, other: Rect, middle: Option<Rect>) -> Vec<[Point; 3]> {
-    let (start, end) = (anchor(one, other), anchor(other, one));
-    let halfway = (start.0.midpoint(end.0), start.1.midpoint(end.1));
-    let mut all = vec![[start, halfway, end]];
-    let Some(middle) = middle.map(centre) else { return all };
-    // Cards above each other are joined by an upright line, which can also run near their sides.
-    let (left, right) = (one.x.max(other.x) + 1, one.right().min(other.right()).saturating_sub(2));
-    if left + 2 <= right
-        && (one.bottom() <= other.y || other.bottom() <= one.y)
-        && right - left + 3 >= one.width.min(other.width) * 2 / 3
-    {
-        let inner = if f32::from(left + right) < middle.0 { right } else { left };
-        let upright = |x: u16| [start.1, halfway.1, end.1].map(|y| (f32::from(x) * 2.0 + 1.0, y));
-        all = vec![upright(left.midpoint(right)), upright(inner)];
+/// The search for one path.
+struct Search<'a> {
+    ground: &'a Ground,
+    cards: [usize; 2],
+    /// The parts of the two cards at which the path aims.
+    start: Rect,
+    end: Rect,
+}
+
+impl Search<'_> {
+    /// Returns the best of the candidate curves.
+    fn cheapest_dots(&self, middle: Point, lane: f32, purpose: Purpose) -> Vec<Dot> {
+        let length_min = self.length_min(purpose);
+        let mut best = Vec::new();
+        let mut lowest_cost = usize::MAX;
+        for (rank, curve) in candidates(self.start, self.end, middle).into_iter().enumerate() {
+            let dots = self.dots_between_cards(curve.in_lane(lane));
+            let obstacle_cost: usize =
+                dots.iter().map(|dot| self.ground.crossing_cost(cell(*dot), self.cards)).sum();
+            let flaws = obstacle_cost + TOO_SHORT_COST * length_min.saturating_sub(dots.len());
+
+            let cost = flaws + RANK_COST * rank;
+            if cost < lowest_cost {
+                lowest_cost = cost;
+                best = dots;
+            }
+            if flaws == 0 {
+                break;
+            }
+        }
+        best
     }
-    // A card at the side reaches its neighbour round the outer corner, like the rim of the ring.
-    let rim = |side: Rect, row: Rect| {
-        let ((x, y), (row_x, row_y)) = (centre(side), centre(row));
-        let x = x + f32::from(side.width) * 0.5 * (x - row_x).signum();
-        let is_beyond = (x - row_x).abs() > f32::from(row.width) + 4.0;
-        let is_side = (y - middle.1).abs() < (row_y - middle.1).abs() - 4.0;
-        (is_beyond && is_side).then_some([(x, y), (x, row_y), (row_x, row_y)])
+
+    /// Returns a straight line, for a large cluster in which lines do not bend.
+    fn straight_dots(&self, lane: f32) -> Vec<Dot> {
+        // A horizontal line moves up or down a row, or it would run through the nodes between its ends.
+        let lane = if !self.has_card_between() {
+            lane
+        } else if lane > 0.0 {
+            1.0
+        } else {
+            -1.0
+        };
+        self.dots_between_cards(Curve::straight(self.start, self.end).in_lane(lane))
+    }
+
+    /// Returns whether the two ends are in one row, with a third card between them.
+    fn has_card_between(&self) -> bool {
+        let y = self.start.y;
+        let left = self.start.x.min(self.end.x);
+        let right = self.start.x.max(self.end.x);
+        self.end.y == y
+            && self.ground.frames.iter().any(|card| card.y == y && left < card.x && card.x < right)
+    }
+
+    /// Returns the number of dots below which a path is penalised as too short.
+    fn length_min(&self, purpose: Purpose) -> usize {
+        // On a narrow stage, ask for only a fifth of its width. A column is two dots wide.
+        let usual = LENGTH_MIN.min(usize::from(self.ground.area.width * 2 / 5));
+        let are_aligned = self.start.y == self.end.y || self.start.x == self.end.x;
+        match purpose {
+            Purpose::Arrow if are_aligned => STRAIGHT_ARROW_LENGTH_MIN,
+            Purpose::Arrow if self.ground.is_low() => usual / 2,
+            Purpose::Arrow | Purpose::Line => usual,
+        }
+    }
+
+    fn dots_between_cards(&self, curve: Curve) -> Vec<Dot> {
+        let [first, second] = self.cards.map(|card| self.ground.frames[card]);
+        let mut dots = curve.dots();
+        dots.retain(|dot| !first.contains(cell(*dot)) && !second.contains(cell(*dot)));
+        dots
+    }
+}
+
+/// Lists the curves that could join two cards, best first.
+fn candidates(one: Rect, other: Rect, middle: Point) -> Vec<Curve> {
+    let straight = Curve::straight(one, other);
+    let mut curves = match vertical_columns(one, other, middle) {
+        Some(columns) => columns.map(|column| straight.in_column(column)).to_vec(),
+        None => vec![straight],
     };
-    all.extend(rim(one, other).or_else(|| rim(other, one).map(|[a, b, c]| [c, b, a])));
-    all.extend(PULLS.map(|pull| {
-        let towards = |from: f32, to: f32| from + (to - from) * pull;
-        [start, (towards(halfway.0, middle.0), towards(halfway.1, middle.1)), end]
-    }));
-    all
-}
 
-/// Moves a curve sideways by a number of lanes.
-fn in_lane(points: [Point; 3], lane: f32) -> [Point; 3] {
-    let [start, _, end] = points;
-    let (dx, dy) = (end.0 - start.0, end.1 - start.1);
-    if dy.abs() < 1.0 {
-        // A level line runs through the middle of a row, like its label and its arrowhead.
-        return points.map(|(x, y)| (x, (y / 4.0 + lane + 0.01).floor() * 4.0 + 2.0));
+    if let Some(curve) = round_the_rim(one, other, middle) {
+        curves.push(curve);
+    } else if let Some(curve) = round_the_rim(other, one, middle) {
+        curves.push(curve.reversed());
     }
-    let shift = LANE * lane / (dx * dx + dy * dy).sqrt() * if dx < 0.0 { -1.0 } else { 1.0 };
-    points.map(|(x, y)| (x - dy * shift, y + dx * shift))
+
+    for bend in BENDS {
+        curves.push(Curve { control: straight.control.towards(middle, bend), ..straight });
+    }
+    curves
 }
 
-/// Lists the dots of a quadratic Bézier curve, as a line that is one dot thick.
-fn curve([start, control, end]: [Point; 3]) -> Vec<Dot> {
-    let reach = |a: Point, b: Point| (a.0 - b.0).abs().max((a.1 - b.1).abs());
-    let steps = (2.0 * reach(start, control).max(reach(control, end))).ceil().max(1.0);
-    let mut dots: Vec<Dot> = Vec::with_capacity(steps as usize + 1);
-    for step in 0..=steps as u32 {
-        let t = step as f32 / steps;
-        let (a, b, c) = ((1.0 - t) * (1.0 - t), 2.0 * t * (1.0 - t), t * t);
-        // The small addend keeps a level line from wavering between two rows of dots.
-        let dot = (
-            (a * start.0 + b * control.0 + c * end.0 + 0.01) as i32,
-            (a * start.1 + b * control.1 + c * end.1 + 0.01) as i32,
-        );
-        if dots.last() != Some(&dot) {
-            dots.push(dot);
+/// Returns two columns for a vertical line, if one card is above the other: the middle of the columns
+/// that they share, and the one nearest to the stage's middle.
+fn vertical_columns(one: Rect, other: Rect, middle: Point) -> Option<[u16; 2]> {
+    // `left..=right` are the columns that the cards share, without the outermost on each side.
+    // There must be at least three.
+    let left = one.x.max(other.x) + 1;
+    let right = one.right().min(other.right()).saturating_sub(2);
+    let is_stacked = one.bottom() <= other.y || other.bottom() <= one.y;
+    if !is_stacked || right < left + 2 {
+        return None;
+    }
+    // The overlap, with those two outer columns, must be two thirds of the narrower card.
+    let shared_width = right - left + 3;
+    if shared_width < one.width.min(other.width) * 2 / 3 {
+        return None;
+    }
+
+    // `left + right` is twice the middle column, which is its position in dots.
+    let is_left_of_middle = f32::from(left + right) < middle.x;
+    Some([left.midpoint(right), if is_left_of_middle { right } else { left }])
+}
+
+/// Returns the curve round the outer corner from a card at the side of the ring to a card in its
+/// top or bottom row. Returns `None` if the cards are not placed like that.
+///
+/// ```text
+///    ╭────── [row card]
+///    │
+/// [side card]
+/// ```
+fn round_the_rim(side_card: Rect, row_card: Rect, middle: Point) -> Option<Curve> {
+    let side = centre(side_card);
+    let end = centre(row_card);
+    // Start a quarter of the side card's width from its centre, away from the row card.
+    let x = side.x + f32::from(side_card.width) * 0.5 * (side.x - end.x).signum();
+    // The start must be over two columns clear of the row card, and over a row nearer than that
+    // card to the stage's middle. A card's width in cells equals half of its width in dots.
+    let is_beyond_row_card = (x - end.x).abs() > f32::from(row_card.width) + 4.0;
+    let is_nearer_middle = (side.y - middle.y).abs() < (end.y - middle.y).abs() - ROW_DOTS;
+    let curve = Curve { start: Point { x, y: side.y }, control: Point { x, y: end.y }, end };
+    (is_beyond_row_card && is_nearer_middle).then_some(curve)
+}
+
+/// Returns the point of a card at which a path to `other` aims. On a wide card, the centre would make
+/// every path run along its border, so the point moves towards `other`.
+fn aiming_point(card: Rect, other: Rect) -> Point {
+    let from = centre(card);
+    let to = centre(other);
+    // The point moves a quarter of the way to `other`, but stays half of the card's height from its
+    // sides, and one row from its top and bottom.
+    let dx_max = (f32::from(card.width) - f32::from(card.height) * 2.0).max(0.0);
+    let dy_max = (f32::from(card.height) * 2.0 - ROW_DOTS).max(0.0);
+    let x = from.x + ((to.x - from.x) / 4.0).clamp(-dx_max, dx_max);
+
+    // Cards of different heights in one row are joined by a horizontal line. It runs through the
+    // centre of the shorter one, or of the left one if they are equal.
+    let shares_rows = card.y < other.bottom() && other.y < card.bottom();
+    if shares_rows && (from.y - to.y).abs() <= ROW_DOTS {
+        let sets_level =
+            card.height < other.height || (card.height == other.height && card.x < other.x);
+        return Point { x, y: if sets_level { from.y } else { to.y } };
+    }
+    Point { x, y: from.y + ((to.y - from.y) / 4.0).clamp(-dy_max, dy_max) }
+}
+
+/// Returns the centre of a rectangle of cells, in dots.
+fn centre(cells: Rect) -> Point {
+    Point {
+        x: f32::from(cells.x) * 2.0 + f32::from(cells.width),
+        y: f32::from(cells.y) * ROW_DOTS + f32::from(cells.height) * 2.0,
+    }
+}
+
+/// A position in dots, before rounding.
+#[derive(Clone, Copy)]
+struct Point {
+    x: f32,
+    y: f32,
+}
+
+impl Point {
+    /// Moves the point by a share of the way to `target`.
+    fn towards(self, target: Point, share: f32) -> Point {
+        Point { x: self.x + (target.x - self.x) * share, y: self.y + (target.y - self.y) * share }
+    }
+
+    /// Returns the larger of the horizontal and the vertical distance.
+    fn axis_distance(self, other: Point) -> f32 {
+        (self.x - other.x).abs().max((self.y - other.y).abs())
+    }
+}
+
+/// A quadratic Bézier curve.
+#[derive(Clone, Copy)]
+struct Curve {
+    start: Point,
+    control: Point,
+    end: Point,
+}
+
+impl Curve {
+    fn straight(one: Rect, other: Rect) -> Curve {
+        let start = aiming_point(one, other);
+        let end = aiming_point(other, one);
+        let control = Point { x: start.x.midpoint(end.x), y: start.y.midpoint(end.y) };
+        Curve { start, control, end }
+    }
+
+    const fn reversed(self) -> Curve {
+        Curve { start: self.end, control: self.control, end: self.start }
+    }
+
+    /// Returns the vertical line with the same heights, in the middle of a column of cells.
+    fn in_column(self, column: u16) -> Curve {
+        let x = f32::from(column) * 2.0 + 1.0;
+        self.map(|point| Point { x, ..point })
+    }
+
+    /// Moves the curve sideways by a number of lanes.
+    fn in_lane(self, lane: f32) -> Curve {
+        let dx = self.end.x - self.start.x;
+        let dy = self.end.y - self.start.y;
+        if dy.abs() < 1.0 {
+            // A horizontal line runs through the middle of a row, like its label and its arrowhead.
+            return self.map(|Point { x, y }| {
+                let row = (y / ROW_DOTS + lane + 0.01).floor();
+                Point { x, y: row * ROW_DOTS + ROW_DOTS / 2.0 }
+            });
         }
+
+        // Shift at a right angle to the line. `direction` makes a positive lane the lower one,
+        // whichever way the line runs.
+        let direction = if dx < 0.0 { -1.0 } else { 1.0 };
+        let shift = LANE_WIDTH * lane / (dx * dx + dy * dy).sqrt() * direction;
+        self.map(|Point { x, y }| Point { x: x - dy * shift, y: y + dx * shift })
     }
-    dots
+
+    fn map(self, change: impl Fn(Point) -> Point) -> Curve {
+        Curve { start: change(self.start), control: change(self.control), end: change(self.end) }
+    }
+
+    /// Lists the dots of the curve, as a line that is one dot thick.
+    fn dots(self) -> Vec<Dot> {
+        let Curve { start, control, end } = self;
+        // Take enough steps that none advances more than one dot on either axis.
+        let longer_half = start.axis_distance(control).max(control.axis_distance(end));
+        let steps = (2.0 * longer_half).ceil().max(1.0);
+
+        let mut dots: Vec<Dot> = Vec::with_capacity(steps as usize + 1);
+        for step in 0..=steps as u32 {
+            let t = step as f32 / steps;
+            let start_weight = (1.0 - t) * (1.0 - t);
+            let control_weight = 2.0 * t * (1.0 - t);
+            let end_weight = t * t;
+            let x = start_weight * start.x + control_weight * control.x + end_weight * end.x;
+            let y = start_weight * start.y + control_weight * control.y + end_weight * end.y;
+
+            // The small addend keeps a horizontal line from wavering between two rows of dots.
+            let dot = ((x + 0.01) as i32, (y + 0.01) as i32);
+            if dots.last() != Some(&dot) {
+                dots.push(dot);
+            }
+        }
+        dots
+    }
 }

@@ -1,26 +1,38 @@
-//! Messages between cards: a mark with a trail while one moves, and a whole arrow in a still picture.
+//! Draws the messages between the stage's *cards*, the boxes that show nodes.
+//!
+//! A moving message is a *mark*, such as `●`, with a trail behind it. In a still picture it is a
+//! whole arrow. A lost message ends in a cross. Distances are in Braille dots along a `Path`, and the
+//! `Ground` records which cells are in use.
+//!
+//! A *growing arrow* is a moving message with the mark `ARROW_MARK`, whose trail reaches back to
+//! its sender. A *link* is a faint line between two cards, drawn behind the messages. Arrows
+//! between the same two cards run side by side, in *lanes*.
 
 use std::cmp::Reverse;
 
 use ratatui::layout::{Position, Rect};
 
-use super::ground::{Ground, Use};
-use super::path::Path;
-use super::{dots, labels};
-use crate::sim::collections::Sort;
+use super::dots::{self, Pen};
+use super::ground::{Ground, Layer};
+use super::labels;
+use super::path::{MIDDLE_LANE, Path, Purpose};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The mark of a message that a fault has altered.
-pub(crate) const LIE_MARK: char = '!';
+pub(crate) const FORGED_MARK: char = '!';
 /// The mark of a message that is drawn as an arrow from its sender, and points where it is going.
 pub(crate) const ARROW_MARK: char = '►';
 /// The length of a moving message's trail, in dots.
 const TRAIL: usize = 14;
-/// How far a message that dies at its sender gets, in dots. That shows where it was to go.
+/// How far a message that is lost at its sender gets, in dots. That shows where it was to go.
 const STUB: usize = 5;
+/// On a short path, such a message gets no further than this share of the way.
+const STUB_SHARE_MAX: f32 = 0.3;
 /// The distance between the dots of an idle link.
 const LINK_STEP: usize = 7;
+/// The share of its path that a message covers before the network loses it.
+const LOST_AT_SHARE: f32 = 0.55;
 
 /// A message on its way from one card to another.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,24 +44,33 @@ pub(crate) struct Packet {
     pub mark: char,
     /// What a legend calls its mark, longest first. There are none if a caption describes it.
     pub names: Vec<String>,
-    pub ink: Ink,
-    pub fate: Fate,
-    /// How much it has covered of its way, from 0 to 1. A lost message's way ends where it dies.
+    pub colours: Colours,
+    pub fate: Delivery,
+    /// How far it has travelled, from 0 to 1. A lost message reaches 1 where it is lost.
     pub progress: f32,
     /// Whether to draw its whole way as an arrow.
     pub is_whole: bool,
 }
 
+impl Packet {
+    /// Returns whether it travels between two cards, in either direction.
+    pub const fn connects(&self, one: usize, other: usize) -> bool {
+        (self.from == one && self.to == other) || (self.from == other && self.to == one)
+    }
+}
+
+/// The colours of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Ink {
+pub(crate) struct Colours {
     pub line: StyleRole,
     pub label: StyleRole,
 }
 
+/// Whether a message is delivered or lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
-    Arrives,
-    Dies(Loss),
+pub(crate) enum Delivery {
+    Delivered,
+    Lost(Loss),
 }
 
 /// Where a message is lost.
@@ -63,7 +84,7 @@ pub(crate) enum Loss {
 }
 
 /// Returns the glyph that a theme has for a message's mark. The usual ASCII fallbacks would give
-/// several marks the look of a wall or a lie.
+/// several marks the look of a wall, or of `FORGED_MARK`.
 pub(crate) const fn mark(mark: char, is_ascii: bool) -> char {
     match mark {
         '◆' if is_ascii => '+',
@@ -75,27 +96,122 @@ pub(crate) const fn mark(mark: char, is_ascii: bool) -> char {
     }
 }
 
-/// A packet on its path.
+/// Draws the idle links and the packets. Returns the packets for whose label there was no room.
+pub(super) fn draw(
+    packets: &[Packet],
+    links: &[(usize, usize)],
+    ground: &mut Ground,
+    canvas: &mut Canvas<'_>,
+) -> Vec<usize> {
+    for &link in links {
+        draw_link(link, ground, canvas);
+    }
+
+    let mut trips = Vec::new();
+    let mut unlabelled = Vec::new();
+    for index in 0..packets.len() {
+        match Trip::new(packets, index, ground) {
+            Some(trip) => trips.push(trip),
+            None => unlabelled.push(index),
+        }
+    }
+
+    // A cell has only one colour. Packets are listed most important first, so draw them in reverse
+    // to let the most important line win.
+    for trip in trips.iter().rev() {
+        trip.draw_line(ground, canvas);
+    }
+    for trip in &trips {
+        trip.draw_end(ground, canvas);
+    }
+    for trip in trips.iter().filter(|trip| !trip.is_still()) {
+        trip.draw_moving_mark(ground, canvas);
+    }
+    unlabelled.extend(draw_labels(&trips, ground, canvas));
+
+    for trip in trips.iter().filter(|trip| trip.packet.is_whole) {
+        let has_legend = !trip.packet.names.is_empty();
+        if has_legend && unlabelled.contains(&trip.index) {
+            trip.draw_mark_on_arrow(ground, canvas);
+        } else {
+            trip.draw_progress_dot(ground, canvas);
+        }
+    }
+    unlabelled
+}
+
+fn draw_link(ends: (usize, usize), ground: &mut Ground, canvas: &mut Canvas<'_>) {
+    let Some(path) = Path::between(ground, ends, MIDDLE_LANE, Purpose::Line) else { return };
+    let step = if canvas.theme.ascii { 2 * LINK_STEP } else { LINK_STEP };
+    dots::draw(&path, 1..path.dots.len(), Pen::faint(StyleRole::Border, step), ground, canvas);
+}
+
+/// Labels each trip for which there is room, and returns the packets of the others. Of several arrows
+/// that can share a label, the longest gets it, and the others only if that hides nothing.
+fn draw_labels(trips: &[Trip<'_>], ground: &mut Ground, canvas: &mut Canvas<'_>) -> Vec<usize> {
+    let mut by_priority: Vec<&Trip<'_>> = trips.iter().collect();
+    // Keep the trips that can share a label together. Within such a group, delivered messages come
+    // first, and then longer paths. Growing arrows are not sorted by length.
+    by_priority.sort_by_cached_key(|trip| {
+        let first_of_group = trips.iter().find(|other| trip.can_share_label(other)).unwrap_or(trip);
+        let is_lost = trip.packet.fate != Delivery::Delivered;
+        let length = if trip.packet.mark == ARROW_MARK { 0 } else { trip.end };
+        (first_of_group.index, is_lost, Reverse(length))
+    });
+
+    let mut labelled: Vec<&Trip<'_>> = Vec::new();
+    let mut sharing = Vec::new();
+    let mut without_room = Vec::new();
+    for trip in by_priority {
+        if trip.can_share_any_label(&labelled) {
+            sharing.push(trip);
+            continue;
+        }
+        let is_labelled = labels::draw(trip, ground, canvas);
+        if is_labelled {
+            labelled.push(trip);
+        } else {
+            without_room.push(trip);
+        }
+    }
+
+    if !ground.is_narrow() && !ground.is_low() {
+        for trip in sharing.into_iter().filter(|trip| trip.packet.is_whole) {
+            labels::repeat(trip, ground, canvas);
+        }
+    }
+    // A trip without room still counts as labelled if a later trip got a label that it can share.
+    without_room.retain(|trip| !trip.can_share_any_label(&labelled));
+    without_room.iter().map(|trip| trip.index).collect()
+}
+
+/// A packet with its path.
 pub(super) struct Trip<'a> {
     pub packet: &'a Packet,
     /// The packet's index.
     pub index: usize,
     pub path: Path,
-    /// The dot at which its way ends.
+    /// The dot at which it arrives or is lost.
     pub end: usize,
     /// The dot that it has reached.
     pub head: usize,
 }
 
 impl<'a> Trip<'a> {
+    /// Returns `None` if there is no room for a path between the packet's cards.
     fn new(packets: &'a [Packet], index: usize, ground: &Ground) -> Option<Trip<'a>> {
-        let (packet, lane) = (&packets[index], lane(packets, index, ground));
-        let path = Path::between(ground, (packet.from, packet.to), lane, packet.is_whole)?;
+        let packet = &packets[index];
+        let purpose = if packet.is_whole { Purpose::Arrow } else { Purpose::Line };
+        let lane = lane(packets, index, ground);
+        let path = Path::between(ground, (packet.from, packet.to), lane, purpose)?;
+
         let end = match packet.fate {
-            Fate::Arrives | Fate::Dies(Loss::AtReceiver) => path.dots.len() - 1,
-            Fate::Dies(Loss::AtSender) => path.index_at(0.3).min(STUB),
-            Fate::Dies(Loss::OnTheWay) => path.index_at(0.55),
-            Fate::Dies(Loss::AtWall) => wall(packet, &path, ground).unwrap_or(path.index_at(0.55)),
+            Delivery::Delivered | Delivery::Lost(Loss::AtReceiver) => path.dots.len() - 1,
+            Delivery::Lost(Loss::AtSender) => path.index_at(STUB_SHARE_MAX).min(STUB),
+            Delivery::Lost(Loss::OnTheWay) => path.index_at(LOST_AT_SHARE),
+            Delivery::Lost(Loss::AtWall) => {
+                dot_at_wall(packet, &path, ground).unwrap_or(path.index_at(LOST_AT_SHARE))
+            }
         };
         let head = (end as f32 * packet.progress.clamp(0.0, 1.0)).round() as usize;
         Some(Trip { packet, index, path, end, head })
@@ -105,185 +221,151 @@ impl<'a> Trip<'a> {
         self.packet.progress >= 1.0
     }
 
-    /// Returns whether one label can do for two messages: they are alike, have a card in common,
-    /// and do not move. Growing arrows need only be alike.
-    fn is_like(&self, other: &Trip<'_>) -> bool {
-        let (one, two) = (self.packet, other.packet);
-        let is_still = |it: &Trip<'_>| it.packet.is_whole || it.has_ended();
-        if one.mark == ARROW_MARK {
-            return one.labels == two.labels;
+    fn is_still(&self) -> bool {
+        self.packet.is_whole || self.has_ended()
+    }
+
+    /// Returns whether one label can do for two messages: they have the same text and a card in
+    /// common, and do not move. Growing arrows need only the same text.
+    fn can_share_label(&self, other: &Trip<'_>) -> bool {
+        if self.packet.labels != other.packet.labels {
+            return false;
         }
-        (one.from == two.from || one.to == two.to && one.ink == two.ink)
-            && one.labels == two.labels
-            && is_still(self)
-            && is_still(other)
+        if self.packet.mark == ARROW_MARK {
+            return true;
+        }
+        let same_sender = self.packet.from == other.packet.from;
+        let same_receiver = self.packet.to == other.packet.to;
+        let same_colours = self.packet.colours == other.packet.colours;
+        (same_sender || (same_receiver && same_colours)) && self.is_still() && other.is_still()
+    }
+
+    fn can_share_any_label(&self, others: &[&Trip<'_>]) -> bool {
+        others.iter().any(|other| self.can_share_label(other))
     }
 
     fn draw_line(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
-        let style = self.packet.ink.line;
+        let style = self.packet.colours.line;
         if self.packet.is_whole {
             dots::draw_whole(&self.path, self.end, style, ground, canvas);
-        } else if self.packet.mark == ARROW_MARK && self.packet.ink.line != StyleRole::Border {
-            let body = self.head.saturating_sub(2 * TRAIL);
-            dots::draw(&self.path, (0..body, 2), style, ground, canvas);
-            dots::draw(&self.path, (body..self.head, 1), style, ground, canvas);
-        } else {
-            // The trail thins out towards its end.
-            let (tail, body) =
-                (self.head.saturating_sub(TRAIL), self.head.saturating_sub(TRAIL / 2));
-            dots::draw(&self.path, (tail..body, 2), style, ground, canvas);
-            dots::draw(&self.path, (body..self.head, 1), style, ground, canvas);
+            return;
         }
+
+        // The trail is solid near the mark, and faint further back. That of a growing arrow reaches
+        // back to the sender, unless the arrow is drawn faintly, in the `Border` style.
+        let is_growing_arrow = self.packet.mark == ARROW_MARK && style != StyleRole::Border;
+        let faint_start = if is_growing_arrow { 0 } else { self.head.saturating_sub(TRAIL) };
+        let solid_length = if is_growing_arrow { 2 * TRAIL } else { TRAIL / 2 };
+        let solid_start = self.head.saturating_sub(solid_length);
+        dots::draw(&self.path, faint_start..solid_start, Pen::faint(style, 2), ground, canvas);
+        dots::draw(&self.path, solid_start..self.head, Pen::solid(style), ground, canvas);
     }
 
-    /// Draws how its way ends: with an arrowhead or a cross.
+    /// Draws the arrowhead of a whole arrow, or the cross of a lost message.
     fn draw_end(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
-        let (packet, at) = (self.packet, self.path.cell(self.end));
-        ground.handles.push((self.index, Rect::new(at.x, at.y, 1, 1)));
-        match packet.fate {
-            Fate::Dies(_) if packet.is_whole || self.has_ended() => {
-                put(at, '╳', StyleRole::Active, Use::Text, ground, canvas);
+        let at = self.path.cell(self.end);
+        ground.packet_places.push((self.index, Rect::new(at.x, at.y, 1, 1)));
+        let symbol = match self.packet.fate {
+            Delivery::Lost(_) if self.is_still() => CROSS,
+            Delivery::Delivered if self.packet.is_whole => {
+                self.symbol(self.path.arrowhead(), Layer::Wall)
             }
-            Fate::Arrives if packet.is_whole => {
-                let head = self.path.arrowhead();
-                put(at, head, packet.ink.label, Use::Wall, ground, canvas);
-            }
-            _ => {}
+            _ => return,
+        };
+        symbol.draw(at, ground, canvas);
+    }
+
+    fn draw_moving_mark(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        let mut index = self.head;
+        if self.packet.mark == ARROW_MARK {
+            // If the arrowhead would be hidden by a card or by text, draw it at the last visible
+            // dot of the trail.
+            let mut trail = self.head.saturating_sub(TRAIL)..=self.head;
+            let visible = trail.rfind(|dot| ground.layer(self.path.cell(*dot)) <= Layer::Wall);
+            index = visible.unwrap_or(self.head);
+        }
+        self.draw_mark(index, ground, canvas);
+    }
+
+    /// Puts the mark on a whole arrow without a label, so that a legend can say what it is.
+    fn draw_mark_on_arrow(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        // Use the last uncovered dot in the first two thirds of the arrow.
+        let mut dots = 1..=self.end * 2 / 3;
+        if let Some(index) = dots.rfind(|dot| ground.layer(self.path.cell(*dot)) <= Layer::Line) {
+            self.draw_mark(index, ground, canvas);
         }
     }
 
-    pub fn draw_mark(&self, index: usize, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+    /// Shows how far a message has got along its whole arrow, unless it is near either end.
+    fn draw_progress_dot(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        if !self.has_ended() && (STUB..self.end.saturating_sub(STUB)).contains(&self.head) {
+            self.symbol('•', Layer::Line).draw(self.path.cell(self.head), ground, canvas);
+        }
+    }
+
+    fn draw_mark(&self, index: usize, ground: &mut Ground, canvas: &mut Canvas<'_>) {
         let glyph = match self.packet.mark {
-            ARROW_MARK => self.path.pointer(index),
-            own => mark(own, canvas.theme.ascii),
+            ARROW_MARK => self.path.arrowhead_at(index),
+            other => mark(other, canvas.theme.ascii),
         };
-        put(self.path.cell(index), glyph, self.packet.ink.label, Use::Wall, ground, canvas);
+        self.symbol(glyph, Layer::Wall).draw(self.path.cell(index), ground, canvas);
+    }
+
+    const fn symbol(&self, glyph: char, may_cover: Layer) -> Symbol {
+        Symbol { glyph, style: self.packet.colours.label, may_cover }
     }
 }
 
-/// Draws a glyph, unless its cell has a more important use than `over`.
-fn put(
-    at: Position,
+/// A single glyph on a path.
+struct Symbol {
     glyph: char,
     style: StyleRole,
-    over: Use,
-    ground: &mut Ground,
-    canvas: &mut Canvas<'_>,
-) {
-    // A cross may replace another mark, but nothing replaces a letter.
-    let is_letter =
-        || canvas.buf.cell(at).is_some_and(|it| it.symbol().contains(char::is_alphanumeric));
-    if ground.get(at) <= over && !is_letter() {
-        canvas.glyph(at.x, at.y, glyph, style);
-        ground.set(at, Use::Text);
+    /// The most important layer over which it is drawn.
+    may_cover: Layer,
+}
+
+const CROSS: Symbol = Symbol { glyph: '╳', style: StyleRole::Active, may_cover: Layer::Text };
+
+impl Symbol {
+    fn draw(&self, at: Position, ground: &mut Ground, canvas: &mut Canvas<'_>) {
+        // A cross may replace another mark, but nothing replaces a letter.
+        let is_letter = canvas.symbol(at.x, at.y).contains(char::is_alphanumeric);
+        if ground.layer(at) <= self.may_cover && !is_letter {
+            canvas.glyph(at.x, at.y, self.glyph, self.style);
+            ground.set(at, Layer::Text);
+        }
     }
 }
 
 /// Returns the dot at which a packet meets the cut of its link, or else a wall around either end.
-fn wall(packet: &Packet, path: &Path, ground: &Ground) -> Option<usize> {
-    let (dots, link) = (0..path.dots.len(), (packet.from, packet.to));
-    if let Some((_, cut)) = ground.cuts.iter().find(|it| it.0 == link || it.0 == (link.1, link.0)) {
-        let distance = |at: Position| at.x.abs_diff(cut.x) + 2 * at.y.abs_diff(cut.y);
-        return dots.min_by_key(|index| distance(path.cell(*index)));
+fn dot_at_wall(packet: &Packet, path: &Path, ground: &Ground) -> Option<usize> {
+    let mut dots = 0..path.dots.len();
+    if let Some(cut) = ground.cuts.iter().find(|cut| packet.connects(cut.from, cut.to)) {
+        // A cell is twice as high as it is wide.
+        let distance = |at: Position| at.x.abs_diff(cut.cell.x) + 2 * at.y.abs_diff(cut.cell.y);
+        return dots.min_by_key(|dot| distance(path.cell(*dot)));
     }
-    let yard_of = |card| ground.yards.iter().find(|(members, _)| members.contains(&card));
-    let is_in =
-        |yard: &[Rect], index: usize| yard.iter().any(|part| part.contains(path.cell(index)));
-    match (yard_of(packet.from), yard_of(packet.to)) {
-        (Some((_, own)), _) => dots.take_while(|index| is_in(own, *index)).last(),
-        (None, Some((_, other))) => dots.into_iter().find(|index| is_in(other, *index)),
-        (None, None) => None,
+    if let Some(around_sender) = ground.enclosure_of(packet.from) {
+        return dots.take_while(|dot| around_sender.contains(path.cell(*dot))).last();
     }
+    let around_receiver = ground.enclosure_of(packet.to)?;
+    dots.find(|dot| around_receiver.contains(path.cell(*dot)))
 }
 
-/// Returns the lane of a packet. The whole arrows between two cards run side by side.
+/// Returns how many lanes a packet is moved sideways. The whole arrows between two cards run side by
+/// side, centred on lane 0.
 fn lane(packets: &[Packet], index: usize, ground: &Ground) -> f32 {
-    let own = &packets[index];
-    let is_beside = |it: &&Packet| {
-        it.is_whole && [(own.from, own.to), (own.to, own.from)].contains(&(it.from, it.to))
-    };
-    let [before, all] = [&packets[..index], packets].map(|it| it.iter().filter(is_beside).count());
+    let Packet { from, to, is_whole, .. } = packets[index];
+    if !is_whole {
+        return MIDDLE_LANE;
+    }
+    let is_parallel = |other: &&Packet| other.is_whole && other.connects(from, to);
+    let rank = packets[..index].iter().filter(is_parallel).count();
+    let count = packets.iter().filter(is_parallel).count();
+
     // Between tall cards, blank rows set the arrows apart.
-    let height = |end: usize| ground.frames.get(end).map_or(0, |it| usize::from(it.height));
-    let room = height(own.from).min(height(own.to));
-    let pitch =
-        if ground.is_grid { (room.saturating_sub(1) / all.max(1)).clamp(1, 3) as f32 } else { 1.0 };
-    if own.is_whole { pitch * (before as f32 - (all - 1) as f32 / 2.0) } else { 0.0 }
-}
-
-/// Draws the links and the packets. Returns the packets for whose label there was no room.
-pub(super) fn draw(
-    packets: &[Packet],
-    links: &[(usize, usize)],
-    ground: &mut Ground,
-    canvas: &mut Canvas<'_>,
-) -> Vec<usize> {
-    for (from, to) in links {
-        if let Some(path) = Path::between(ground, (*from, *to), 0.0, false) {
-            let step = if canvas.theme.ascii { 2 * LINK_STEP } else { LINK_STEP };
-            dots::draw(&path, (1..path.dots.len(), step), StyleRole::Border, ground, canvas);
-        }
-    }
-    let trip = |index: usize| Trip::new(packets, index, ground);
-    let trips: Vec<Option<Trip<'_>>> = (0..packets.len()).map(trip).collect();
-    // A cell has one colour, which is that of the most important line through it.
-    trips.iter().flatten().rev().for_each(|trip| trip.draw_line(ground, canvas));
-    trips.iter().flatten().for_each(|trip| trip.draw_end(ground, canvas));
-    for trip in trips.iter().flatten().filter(|trip| !trip.packet.is_whole && !trip.has_ended()) {
-        // An arrow that passes behind a node of a grid keeps its head before it.
-        let mut dots = (trip.head.saturating_sub(TRAIL)..=trip.head)
-            .rev()
-            .filter(|_| trip.packet.mark == ARROW_MARK);
-        let free = dots.find(|index| ground.get(trip.path.cell(*index)) <= Use::Wall);
-        trip.draw_mark(free.unwrap_or(trip.head), ground, canvas);
-    }
-    let unlabelled = draw_labels(&trips, ground, canvas);
-    for (index, trip) in trips.iter().enumerate() {
-        let Some(trip) = trip.as_ref().filter(|it| it.packet.is_whole) else { continue };
-        if unlabelled.contains(&index) && !trip.packet.names.is_empty() {
-            // Only its mark says what it is.
-            let mut dots = (1..=trip.end * 2 / 3).rev();
-            let free = dots.find(|index| ground.get(trip.path.cell(*index)) <= Use::Line);
-            free.inspect(|index| trip.draw_mark(*index, ground, canvas));
-        } else if !trip.has_ended() && (STUB..trip.end.saturating_sub(STUB)).contains(&trip.head) {
-            put(trip.path.cell(trip.head), '•', trip.packet.ink.label, Use::Line, ground, canvas);
-        }
-    }
-    unlabelled
-}
-
-/// Labels each trip for which there is room, and returns the others. Of several alike arrows the
-/// longest is labelled, and the others only if that hides nothing.
-fn draw_labels(
-    trips: &[Option<Trip<'_>>],
-    ground: &mut Ground,
-    canvas: &mut Canvas<'_>,
-) -> Vec<usize> {
-    let all = || trips.iter().enumerate().filter_map(|(index, it)| Some((index, it.as_ref()?)));
-    let is_spacious = !ground.is_narrow() && !ground.is_low();
-    let mut order: Vec<(usize, &Trip<'_>)> = all().collect();
-    order.order_by_cached_key(|(index, trip)| {
-        let first_alike = all().find(|(_, other)| trip.is_like(other)).map_or(*index, |it| it.0);
-        let length = if trip.packet.mark == ARROW_MARK { 0 } else { trip.end };
-        (first_alike, trip.packet.fate != Fate::Arrives, Reverse(length))
-    });
-    let (mut labelled, mut repeats) = (Vec::<&Trip<'_>>::new(), Vec::new());
-    let mut unlabelled: Vec<usize> = (0..trips.len()).filter(|it| trips[*it].is_none()).collect();
-    for (index, trip) in order {
-        if labelled.iter().any(|other| trip.is_like(other)) {
-            repeats.push(trip);
-        } else if labels::draw(trip, ground, canvas) {
-            labelled.push(trip);
-        } else {
-            unlabelled.push(index);
-        }
-    }
-    repeats
-        .into_iter()
-        .filter(|it| it.packet.is_whole && is_spacious)
-        .for_each(|it| labels::repeat(it, ground, canvas));
-    unlabelled.retain(|index| {
-        trips[*index].as_ref().is_none_or(|trip| !labelled.iter().any(|other| trip.is_like(other)))
-    });
-    unlabelled
+    let height = |end: usize| ground.frames.get(end).map_or(0, |frame| usize::from(frame.height));
+    let rows = height(from).min(height(to)).saturating_sub(1);
+    let spacing = if ground.is_grid { (rows / count).clamp(1, 3) } else { 1 };
+    spacing as f32 * (rank as f32 - (count - 1) as f32 / 2.0)
 }
