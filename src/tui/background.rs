@@ -1,38 +1,44 @@
-//! Computes a value on a thread of its own, so that nobody has to wait for it.
+//! Computes a value on a separate thread, so that the UI stays responsive.
 //!
-//! This is for long work that has no steps and changes nothing. Dropping it lets the thread finish unheard.
+//! This is for long work that cannot be split into steps and has no side effects. If the
+//! `Background` is dropped, the thread runs to its end and the value is discarded.
 
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-/// As much as a main thread usually has.
+/// The thread's stack size, which is what a main thread usually has.
 pub(crate) const STACK_BYTES: usize = 8 << 20;
 /// How long one call of `poll` waits.
-const PATIENCE: Duration = Duration::from_millis(4);
+const POLL_TIMEOUT: Duration = Duration::from_millis(4);
 
-/// The mutex only makes it `Sync`, as the released screens are.
+/// A value that is being computed.
+///
+/// The mutex is only there to make this type `Sync`, which the public types that hold it must stay.
 #[derive(Debug)]
 pub(crate) struct Background<T>(Mutex<Receiver<T>>);
 
 impl<T: Send + 'static> Background<T> {
     pub fn start(compute: impl Fn() -> T + Send + Sync + 'static) -> Background<T> {
         let (sender, receiver) = mpsc::channel();
+        // A failed `spawn` drops its closure, so share the work in order to still run it here.
         let work: Arc<dyn Fn() + Send + Sync> = Arc::new(move || _ = sender.send(compute()));
-        let shared = work.clone();
-        // The web build has no threads.
-        if thread::Builder::new().stack_size(STACK_BYTES).spawn(move || shared()).is_err() {
+        let thread_work = work.clone();
+        let spawned = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || thread_work());
+        if spawned.is_err() {
+            // The web build has no threads, so it computes the value at once.
             work();
         }
         Background(Mutex::new(receiver))
     }
 
-    /// Waits for a moment, and returns the value if it is ready. It does so only once.
+    /// Waits briefly, and returns the value if it is ready. The value is returned only once.
     pub fn poll(&mut self) -> Option<T> {
         let receiver = self.0.get_mut().unwrap_or_else(PoisonError::into_inner);
-        // A timeout needs a clock, which the web build lacks as well.
-        match receiver.try_recv().or_else(|_| receiver.recv_timeout(PATIENCE)) {
+        // Call `try_recv` first, because `recv_timeout` needs a clock and the web build has none.
+        // There, `start` has already sent the value.
+        match receiver.try_recv().or_else(|_| receiver.recv_timeout(POLL_TIMEOUT)) {
             Ok(value) => Some(value),
             Err(RecvTimeoutError::Timeout) => None,
             Err(RecvTimeoutError::Disconnected) => panic!("a background computation has failed"),

@@ -1,4 +1,20 @@
 //! Draws one frame from the application state, without modifying it.
+//!
+//! A frame is drawn from back to front: the screen that `Front` names, the overlay (such as the
+//! help or a prompt), and the notice that asks for a larger window. Most screens draw their own
+//! footer. This file lays out the bottom rows of the home screen, the boards (full-screen pages
+//! such as the tolerance table) and the detail panes:
+//!
+//! ```text
+//! homework   the task that comes with the run, if any
+//! panes      or the home screen, or a board
+//! message    the toast (a temporary message), or else the run's status
+//! class bar  the keys that inject faults, below the detail panes only
+//! footer     the key hints
+//! ```
+//!
+//! An *offer* is a group of commands that a screen lists under one label. The footer is made of
+//! them.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -9,7 +25,7 @@ use super::prompts::draw_prompt;
 use super::small_window::Notice;
 use super::state::{Overlay, State};
 use crate::english;
-use crate::talks::deck::Shown;
+use crate::talks::deck::RenderedSlide;
 use crate::tui::input::action::Action;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overlays::{explanation, help, palette, share_token};
@@ -33,6 +49,7 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 use crate::tui::widgets::{cells, key_row, spans};
 use crate::tui::{boards, exercise, home, incident, manual, overview, slide, views};
 
+const FOOTER_ROWS: u16 = 1;
 /// On a narrower screen, the status message gets two rows instead of one.
 const ONE_ROW_MESSAGE_WIDTH_MIN: u16 = 110;
 /// Minimum screen height for giving the status message that second row.
@@ -53,6 +70,7 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
         draw_too_small(&state.theme, area, buf);
         return drawn;
     }
+    // The speaker of a talk has blanked the screen.
     if state.presenter().is_some_and(|presenter| presenter.is_blank) {
         buf.set_style(area, Style::reset().bg(Color::Black));
         return drawn;
@@ -64,7 +82,8 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
     let below_homework = draw_homework(&context, screen, buf);
     draw_front(state, &context, below_homework, buf, &mut drawn);
 
-    // Nothing may follow the token, or a selection to the end of the window would include it.
+    // The share dialog shows a replay token for the user to copy. Give it the whole window and omit
+    // the notice, which a text selection to the end of the window would include.
     if state.shows_token() {
         draw_overlay(state, area, buf, &mut drawn);
     } else {
@@ -75,6 +94,7 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
     drawn
 }
 
+/// Draws the screen that `context.front` names, without its overlay.
 fn draw_front(
     state: &State,
     context: &Context<'_>,
@@ -82,7 +102,8 @@ fn draw_front(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    // A page leaves only one row to the footer, and a status message covers its end.
+    // The home screen and the boards leave at most one row free, for the footer. A status message
+    // is drawn over their last rows.
     let page = Rect { height: area.height - status_rows(state, area).min(1), ..area };
     match context.front {
         Front::Home => {
@@ -96,7 +117,8 @@ fn draw_front(
             draw_status(state, 0, area, buf, drawn);
         }
         Front::Screen(screen) => {
-            // Only a dialog leaves a run open behind it.
+            // If a run is open, the screen is a dialog over it. Draw the run first, and discard its
+            // clickable regions.
             if let Some(lab) = context.lab {
                 let front = Front::of_run(lab, context.presenter);
                 let run_context = Context { front, ..*context };
@@ -112,7 +134,8 @@ fn draw_front(
         Front::Slide(..) if slide::shown(context).is_some() => {
             _ = slide::draw(context, area, buf, drawn);
         }
-        // A title, the votes and the steps of an older talk are drawn by the run's own screen.
+        // A talk's title, its vote counts and the steps of a talk without slides are drawn by the
+        // run's own screen.
         Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {
             let buttons = draw_run(state, context, lab, area, buf, drawn);
             context.add_buttons(buttons, drawn);
@@ -148,8 +171,10 @@ fn draw_run(
 fn status_rows(state: &State, area: Rect) -> u16 {
     let has_two_row_message =
         area.width < ONE_ROW_MESSAGE_WIDTH_MIN && area.height >= TWO_ROW_MESSAGE_HEIGHT_MIN;
-    let wanted = if has_two_row_message { 3 } else { 2 };
-    // The entries of the home screen leave room at any height.
+    let message_rows = if has_two_row_message { 2 } else { 1 };
+    let wanted = message_rows + FOOTER_ROWS;
+
+    // The home screen has room at any height. Other screens keep `HEIGHT_MIN` rows for themselves.
     if matches!(state.front(), Front::Home) {
         return wanted;
     }
@@ -207,7 +232,8 @@ fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
 
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     let Some(overlay) = state.overlay() else { return };
-    // These two are drawn as the screen in front. Any other overlay hides that screen's rows.
+    // `draw_front` has already drawn a board or the explanation (`Why`). Any other overlay covers
+    // the screen, whose rows must then not be clickable.
     if !matches!(overlay, Overlay::Board(_) | Overlay::Why) {
         drawn.rows.clear();
     }
@@ -249,7 +275,9 @@ fn draw_details(
     clear_area(&state.theme, below_panes, buf);
     draw_status(state, bar_height, area, buf, drawn);
 
-    let bar = Rect::new(area.x + 1, area.bottom() - 1 - bar_height, area.width - 2, bar_height);
+    // The bar is just above the footer, with a margin of one column on each side.
+    let bar_top = area.bottom() - FOOTER_ROWS - bar_height;
+    let bar = Rect::new(area.x + 1, bar_top, area.width - 2, bar_height);
     key_row::draw(&class_rows, bar, buf)
 }
 
@@ -328,8 +356,8 @@ pub fn footer(state: &State) -> Vec<(String, &'static str)> {
     hints
 }
 
-/// The number of a page's own keys that get room before the common ones.
-const NEEDED_KEYS: usize = 2;
+/// How many of a page's own offers get room in the footer before the keys that all screens share.
+const PRIORITY_OFFERS_MAX: usize = 2;
 
 /// Lists the commands of the home screen, a board or the detail panes that work now.
 fn page_offers(state: &State, context: &Context<'_>) -> Vec<Offer> {
@@ -338,7 +366,7 @@ fn page_offers(state: &State, context: &Context<'_>) -> Vec<Offer> {
         Front::Lab(lab) | Front::Slide(lab, _) | Front::Exercise(lab, _) => {
             run_offers::of_details(lab)
         }
-        _ => context.own_offers(),
+        _ => context.screen_offers(),
     };
     offers.retain(|offer| context.refusal(offer.commands[0]).is_none());
     offers
@@ -348,7 +376,7 @@ fn page_offers(state: &State, context: &Context<'_>) -> Vec<Offer> {
 fn page_footer(context: &Context<'_>, offers: &[Offer]) -> Footer {
     let needed_count = match context.front {
         Front::Home => offers.len(),
-        _ => offers.len().min(NEEDED_KEYS),
+        _ => offers.len().min(PRIORITY_OFFERS_MAX),
     };
     let (needed, optional) = offers.split_at(needed_count);
     Footer::new(context, context.key_hints(needed), context.key_hints(optional))
@@ -365,7 +393,7 @@ pub fn aloud(state: &State) -> String {
         }
         Front::Incident(lab) => incident::headline(lab).unwrap_or_default(),
         Front::Home => home::selected_description(&state.home, &context),
-        Front::Screen(screen) => screen.aloud(),
+        Front::Screen(screen) => screen.screen_reader_text(),
         Front::Exercise(_, exercise) => exercise.page.plain(),
         Front::Manual(lab) => manual::caption(lab),
         Front::Slide(..) if let Some((_, slide)) = slide::shown(&context) => describe_slide(slide),
@@ -379,15 +407,15 @@ pub fn aloud(state: &State) -> String {
 /// Lists the keys of the screen in front, each with what it does.
 fn describe_keys(context: &Context<'_>) -> String {
     let mut descriptions = Vec::new();
-    for offer in context.own_offers() {
+    for offer in context.screen_offers() {
         let keys = context.hints().hint(&offer.commands);
-        descriptions.push(format!("{keys}: {} ", offer.says));
+        descriptions.push(format!("{keys}: {} ", offer.description));
     }
     descriptions.concat()
 }
 
-fn describe_slide(slide: &Shown) -> String {
-    let mut parts = vec![slide.sentence.plain()];
+fn describe_slide(slide: &RenderedSlide) -> String {
+    let mut parts = vec![slide.caption.plain()];
     if let Some(question) = &slide.question {
         parts.push(question.plain());
     }

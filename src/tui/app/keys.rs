@@ -1,4 +1,14 @@
 //! Decides what a key press means on the screen in front.
+//!
+//! The first of these that has a use for the key takes it:
+//!
+//! - the fixed keys, such as Ctrl-C;
+//! - an open talk;
+//! - an open exercise, unless an overlay covers it;
+//! - the palette, a prompt or the glossary;
+//! - the command that the keymap binds to the key in the screen's `Scope`.
+
+use itertools::Itertools;
 
 use super::state::{Overlay, State};
 use super::{controllers, perform};
@@ -20,7 +30,8 @@ pub(super) fn handle(state: &mut State, key: Key) {
         Code::Char('z') if key.held.control => state.suspend = true,
         Code::F(12) if state.options.panic_key => panic!("the panic key was pressed"),
         _ if is_too_small(state) => {}
-        // A terminal sends these for the wheel while the mouse is not captured.
+        // The share dialog releases the mouse, so that the user can select its token. The terminal
+        // then reports the wheel as these keys. Ignore them, or scrolling would close the dialog.
         Code::Up | Code::Down if state.shows_token() => {}
         _ => handle_on_screen(state, key),
     }
@@ -31,9 +42,11 @@ fn handle_on_screen(state: &mut State, key: Key) {
     let screen_before = state.place;
     let entry_before = state.home.selected;
 
-    let key = as_digit(state, state.keymap.as_meant(key));
+    let key = as_digit(state, state.keymap.undo_terminal_quirks(key));
     route(state, key);
 
+    // The demo cluster on the home screen (the showcase) runs only for a while. Keep it running
+    // while the user navigates.
     let has_moved = state.place != screen_before || state.home.selected != entry_before;
     if has_moved && let Some(showcase) = &mut state.app_mut().showcase {
         showcase.wake();
@@ -59,7 +72,7 @@ fn route(state: &mut State, key: Key) {
     }
 }
 
-/// A text field takes every character, but leaves a key such as F1 to the help.
+/// Returns whether `key` opens the help although a text field is open. F1 does, but `?` is typed.
 fn opens_help_from_text_field(state: &State, key: Key) -> bool {
     state.has_text_input()
         && !matches!(key.code, Code::Char(_))
@@ -139,7 +152,7 @@ pub(super) fn paste(state: &mut State, text: &str) {
     if !state.has_text_input() {
         return state.say("Pasted text is ignored here, because each key is a command.");
     }
-    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let line = text.split_whitespace().join(" ");
     for c in line.chars().filter(|c| !c.is_control()) {
         handle(state, Code::Char(c).into());
     }

@@ -1,5 +1,10 @@
 //! Draws every page of a lesson at three sizes, and reports what a learner could not see.
+//!
+//! A course lesson has a screen of its own, and `course::check` checks it. This file checks the
+//! other kind, an *exercise*, whose pages are drawn around a run. A `Tutor` holds the position in
+//! an exercise.
 
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -53,6 +58,7 @@ fn check_exercise(state: &mut State, name: &str, lesson: &Lesson) -> Vec<Problem
     problems
 }
 
+/// Makes the tutor's current page the open screen, with `session` as its run.
 fn open_page(state: &mut State, name: &str, tutor: &Tutor, session: &Session) {
     let mut lab = Lab::new(session.clone(), name.to_owned());
     lab.guide = Some(Box::new(LessonController::new(name.to_owned(), tutor.clone())));
@@ -68,6 +74,7 @@ fn check_page(state: &State, tutor: &Tutor, (width, height): (u16, u16)) -> Opti
     let Fit { hidden_rows, figure } =
         screen::draw(&state.context(), lab, exercise, buf.area, &mut buf, &mut Drawn::default());
 
+    // The place of the step in the lesson file, which lists its steps under `beats`.
     let path = [Field("beats"), Item(tutor.step_index())];
     let size = format!("at {width}x{height}");
     // Text that runs off the screen is allowed only on the lesson's last page, which lists the
@@ -93,5 +100,5 @@ fn clipped_line(buf: &Buffer, figure: Rect) -> Option<String> {
     let mut rows = std::iter::once(TITLE_ROW).chain(figure.top()..figure.bottom());
     let clipped_row = rows.find(|y| symbols(*y).any(|symbol| symbol == "…"))?;
     let line: String = symbols(clipped_row).collect();
-    Some(line.split_whitespace().collect::<Vec<_>>().join(" "))
+    Some(line.split_whitespace().join(" "))
 }

@@ -7,6 +7,14 @@
 //! Below 80x24, `small_window` takes a row for its notice, so a screen measures itself by
 //! `Context::size`. `recording` plays a run or a talk without a terminal, for `faultlab render` and
 //! handouts.
+//!
+//! The event loop calls `input` for each event, `tick` to let time pass, and `ends` to learn
+//! whether to exit. `keys` turns a key into a `Command`. `perform` offers that to the overlay or
+//! screen in front, and otherwise runs its definition from `commands`.
+//!
+//! A `Lab` is one simulated run with its view. An *exercise* is a lesson that controls such a run,
+//! an *incident* is the replay of a real outage, and a *board* is a full-screen page of reference,
+//! such as the tolerance table.
 
 mod accessors;
 pub(crate) mod commands;
@@ -87,9 +95,11 @@ pub fn update(state: &mut State, action: Action) {
 
 /// Gives a command to whatever is in front. If that does not handle it, its definition applies.
 pub(crate) fn perform(state: &mut State, command: Command) {
+    // Stepping back, opening the lab and opening the glossary differ from screen to screen.
     if command.is_contextual() {
         return controllers::common_keys::perform(state, command);
     }
+    // In a talk, a command of the lab first replaces the slide with its run, and then acts on that.
     controllers::navigate_talk::take_over_run(state, command);
     let is_handled = offer_to_front(state, command);
     if !is_handled {
@@ -130,6 +140,8 @@ fn run_or_refuse(state: &mut State, command: Command) {
     }
 
     let refusal = command.unavailable_reason(&state.context());
+    // Just after leaving a slide, the key of manual mode is refused once, because the speaker may
+    // mean to start a clock that is running already. Let the next press through.
     if command == Command::Manual
         && let Some(lab) = &mut state.lab
     {
@@ -149,7 +161,8 @@ fn refusal_message(state: &State, command: Command, reason: &str, is_second_heal
     if is_second_heal && let Some(lab) = &state.lab {
         return lab.all_healed().to_owned();
     }
-    // The slide's other run often has the defence.
+    // This run has no fix to try, but another run of the same slide often shows the defence. Say
+    // how to open that run.
     if command == Action::Remedy.into()
         && let Some(offer) = controllers::navigate_talk::offer_of_next_run(state)
     {
@@ -204,10 +217,12 @@ fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
         && command == Command::PAGE_DOWN
         && state.context().can_present_run()
     {
+        // Page Down presents the shared run as a talk.
         let token = Replay::of(lab.session()).to_token();
         state.open_or_report(builtin_content::open_talk(&token));
         return true;
     }
+    // These commands only close the dialog. Any other also has its usual effect.
     matches!(command, Command::BACK | Command::OPEN | Command::Action(Action::Share))
 }
 
@@ -303,6 +318,7 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
 
     let reduced_motion = state.options.reduced_motion;
     let Some(lab) = state.shown_lab() else { return };
+    // Work for the explanation goes on only while it is open.
     if !is_explanation_open {
         lab.why.is_waiting = false;
         stop_remedy_search(lab);
@@ -311,6 +327,7 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
     let was_exercise_running = lab.leading_exercise().is_some_and(LessonController::runs);
     lab.tick(real_us, out_of_time);
     let is_exercise_running = lab.leading_exercise().is_some_and(LessonController::runs);
+    // With reduced motion, do not animate the request that travels across an incident's map.
     if reduced_motion && let Some(player) = lab.incident.shown_mut() {
         player.trip_us = None;
     }

@@ -1,4 +1,10 @@
 //! Mouse handling and arrow-key navigation, both based on the layout of the last frame.
+//!
+//! Drawing a frame records its *hits*: the rectangle and pane of each item that can be selected,
+//! such as a node or an event. A click selects the topmost hit under the pointer. An arrow key
+//! selects a neighbouring item, by node number, along the edges of a service graph, or by position
+//! on the screen. `Pane::Grid` is the pane with the run's diagram, and `Lab::aimed` is the node
+//! that a fault would hit.
 
 use ratatui::layout::{Position, Rect};
 
@@ -20,7 +26,7 @@ use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 /// Handles a mouse event. Returns whether the screen may need to be redrawn.
 pub(crate) fn handle_mouse(state: &mut State, mouse: Mouse, at: Position) -> bool {
     match mouse {
-        // The user is selecting the token.
+        // The share dialog is open, where the mouse selects the text of the replay token.
         _ if state.shows_token() => return false,
         Mouse::Press if is_on_notice(state, at) => return false,
         Mouse::Press => handle_click(state, at),
@@ -57,7 +63,8 @@ fn handle_click(state: &mut State, at: Position) {
     let clicked = state.drawn.rows.iter().filter(|(area, _)| area.contains(at));
     let rows: Vec<usize> = clicked.map(|(_, row)| *row).collect();
 
-    // A click on a key hint presses its keys. A hint such as `8 8` has two.
+    // Key hints are listed among the clickable rows, under numbers that the keymap maps back to
+    // keys. A click on a hint presses its keys. A hint such as `8 8` has two.
     let keys: Vec<_> = rows.iter().filter_map(|row| state.keymap.key_of(*row)).collect();
     if keys.is_empty() {
         return click_front(state, rows.first().copied(), at);
@@ -93,6 +100,8 @@ fn click_front(state: &mut State, row: Option<usize>, at: Position) {
     }
 }
 
+/// Selects the clicked item of the run. A click on the timeline also seeks, and a click on an item
+/// that is already selected opens it.
 fn click_run_screen(state: &mut State, at: Position) {
     let Some(hit) = hit_test(state, at) else { return };
     let Some(lab) = state.shown_lab() else { return };
@@ -120,6 +129,7 @@ fn seek_to(state: &mut State, at: Position) {
     let Some(lab) = state.shown_lab() else { return };
     let Some(instant) = timeline::instant_at(lab.session(), axis, at.x) else { return };
     lab.seek(Seek::Time(instant));
+    // In the overview, leave no event selected after the seek.
     if !lab.details {
         lab.event = None;
     }
@@ -144,8 +154,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
         Arrow::Left | Arrow::Right => {}
         Arrow::Up | Arrow::Down => {
             let rows = if direction == Arrow::Up { -1 } else { 1 };
-            let is_in_sequence_diagram = select_row(state, rows);
-            if is_in_sequence_diagram {
+            let is_handled_by_sequence_diagram = select_row(state, rows);
+            if is_handled_by_sequence_diagram {
                 return;
             }
         }
@@ -260,6 +270,7 @@ fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address
     let focused =
         service_graph::focused_instance(lab.session(), &lab.faults, lab.selection(), lab.aimed())?;
     let current = flow.part(focused)?;
+    // List the services layer by layer, as indices into `services`.
     let order = flow.layers().concat();
     let index = order.iter().position(|service| *service == current)?;
 
@@ -271,6 +282,7 @@ fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address
         Arrow::Right => order.iter().find(|service| calls(current, **service)),
     };
     let next = next.copied().unwrap_or(current);
+    // Select the service's first instance.
     services[next].copies().next()
 }
 

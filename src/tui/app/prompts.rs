@@ -1,4 +1,8 @@
 //! Draws the open prompt: a question, a text field or a list.
+//!
+//! `Ask::Hands` asks a talk's speaker for the audience's vote counts (a show of hands).
+//! `Prompt::Other` is the menu of comparisons, and `Prompt::Leave` asks before unsaved work is
+//! lost.
 
 use std::borrow::Cow;
 
@@ -9,11 +13,11 @@ use tui_input::Input;
 use super::state::State;
 use crate::talks::audience_votes;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, NUDGES};
+use crate::tui::input::command::{Command, SMALLER_LARGER};
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::unfinished_setting;
 use crate::tui::overlays::fault_variant_menu;
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Ask, Prompt, PromptList};
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{clear_area, put};
@@ -32,8 +36,8 @@ pub(super) fn draw_prompt(
 ) {
     match prompt {
         Prompt::Variant(digit) => {
-            let menu = (*digit, state.app().variant_index);
-            fault_variant_menu::draw(&state.context(), menu, area, buf, drawn);
+            let selected = state.app().variant_index;
+            fault_variant_menu::draw(&state.context(), *digit, selected, area, buf, drawn);
         }
         Prompt::Text { ask, input, wrong: error } => {
             draw_question(state, *ask, error.as_deref(), area, buf);
@@ -79,7 +83,14 @@ fn draw_typed_text(
     area: Rect,
     buf: &mut Buffer,
 ) -> Position {
-    let line = Rect { x: area.x + 2, y: area.bottom() - 1, width: area.width - 2, height: 1 };
+    const MARKER_WIDTH: u16 = 2; // "> "
+    let line = Rect {
+        x: area.x + MARKER_WIDTH,
+        y: area.bottom() - 1,
+        width: area.width - MARKER_WIDTH,
+        height: 1,
+    };
+    // Leave the last column for the cursor.
     let width = usize::from(line.width) - 1;
     let scroll = input.visual_scroll(width);
 
@@ -104,11 +115,12 @@ fn draw_list_prompt(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let Some((title, items, selected)) = prompt.list(&state.app().comparison_groups) else {
+    let Some(PromptList { title, items, selected }) = prompt.list(&state.app().comparison_groups)
+    else {
         return;
     };
     let note = comparison_note(&state.context(), prompt, selected).unwrap_or_default();
-    let rows = menu::draw(&state.theme, (title, &items, selected), &note, area, buf);
+    let rows = menu::draw(&state.theme, title, &items, selected, &note, area, buf);
     *drawn = Drawn { rows, ..Drawn::default() };
 }
 
@@ -117,7 +129,7 @@ fn comparison_note(context: &Context<'_>, prompt: &Prompt, selected: usize) -> O
     let Prompt::Other { items, .. } = prompt else { return None };
 
     let needs_value = items.get(selected).and_then(unfinished_setting).is_some();
-    let nudge_keys = NUDGES.map(|command| context.hints().name(command)).join(" ");
+    let nudge_keys = SMALLER_LARGER.map(|command| context.hints().name(command)).join(" ");
     if needs_value && !nudge_keys.trim().is_empty() {
         return Some(format!(" {nudge_keys} make it smaller or larger, Enter asks for a value "));
     }
@@ -165,6 +177,7 @@ fn leave_question(state: &State, action: Action) -> LeaveQuestion {
     if is_quit && state.is_presenting() {
         return LeaveQuestion { text: "End the talk?", answers: vec![agree, save, cancel] };
     }
+    // Only a case or a design would be lost, so there is no run to save.
     if let Some(text) = state.app().unsaved_work()
         && !state.has_unsaved_run()
     {

@@ -1,4 +1,8 @@
-//! Plays a run or a talk without a terminal, and hands on what its screen shows.
+//! Plays a run or a talk without a terminal, and captures its frames for recordings and handouts.
+//!
+//! A `Camera` advances the application with `app::tick`, draws each frame into a buffer, and passes
+//! it to a `Sink` with its duration. A *story* is the playback of an incident (a real outage),
+//! which moves through samples of the run. A *stop* is a position at which a talk pauses.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -12,7 +16,7 @@ use crate::incidents::reading_us;
 use crate::lab::session::service_samples::PERIOD;
 use crate::lessons::course::markup::Phrase;
 use crate::sim::{Instant, Span};
-use crate::talks::deck::Shown;
+use crate::talks::deck::RenderedSlide;
 use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::input::action::TalkAction;
 use crate::tui::lab::Lab;
@@ -23,12 +27,14 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{app, incident, slide};
 
+/// How long a frame is shown, in microseconds.
 const FRAME_US: u64 = 100_000;
 /// A run so short that its messages can be followed gets more frames, so that they move smoothly.
 const SMOOTH_FRAME_US: u64 = 50_000;
 /// A run that is too long for any speed of the lab is shown in this many frames.
 const FRAMES_OF_LONG_RUN: u64 = 150;
-/// The simulated time of a frame at the lab's highest speed short of full speed.
+/// The lower bound on the stride, which is the simulated time that one frame may cover. It equals a
+/// frame at the lab's highest speed short of full speed.
 const STRIDE_MIN: Span = Span::secs(1);
 /// How long the last frame of a run stays.
 const LAST_FRAME_US: u64 = 3_000_000;
@@ -39,6 +45,7 @@ const HANDOUT_SIZE: (u16, u16) = (80, 14);
 /// The size of a handout's diagram that shows the whole run.
 const WHOLE_RUN_HANDOUT_SIZE: (u16, u16) = (80, 44);
 
+/// The size and content of the frames to capture.
 #[derive(Clone, Copy)]
 pub(crate) struct Camera {
     pub size: (u16, u16),
@@ -55,10 +62,10 @@ fn draw_picture(state: &State, buf: &mut Buffer) {
     let area = buf.area;
     buf.set_style(area, state.theme.ink(StyleRole::Text));
 
-    if let Some(shown) = slide::shown(&context) {
+    if let Some((presenter, slide)) = slide::shown(&context) {
         let is_at_top = true;
         let mut canvas = Canvas { buf, theme: &state.theme, area };
-        _ = slide::draw_picture(&context, shown, is_at_top, &mut canvas);
+        _ = slide::draw_picture(&context, presenter, slide, is_at_top, &mut canvas);
         return;
     }
     let Some(lab) = state.lab.as_deref() else { return };
@@ -67,6 +74,7 @@ fn draw_picture(state: &State, buf: &mut Buffer) {
         return;
     }
     with_run_view(&context, lab, |run, options| {
+        // `asks` hides whatever would give away the answer to a question.
         let options = ViewOptions { asks: true, ..options.clone() };
         side_by_side::alone(&run, &options, lab.picture, area, buf, &mut Vec::new());
     });
@@ -114,7 +122,8 @@ impl Camera {
         let mut frame = self.frame(state);
         while !has_ended(state, to, is_story) {
             sink(&frame, frame_us);
-            // At full speed, a tick lasts until the frame is due. Here it never is, so set a limit.
+            // At full speed, a tick simulates until it runs out of wall-clock time. That never
+            // happens here, so limit the tick to one stride.
             if let Some(lab) = &mut state.lab {
                 lab.limits.horizon = Some(to.min(lab.session().clock() + stride));
             }
@@ -130,6 +139,9 @@ impl Camera {
         if state.lab.as_ref().is_some_and(|lab| lab.attribution.is_busy()) {
             app::tick(state, 0, &mut || false);
         }
+
+        // Hold the last frame. A story that has stopped by itself ends on its conclusions. One that
+        // was cut off ends on its last frame before `to`.
         if !is_story {
             sink(&self.frame(state), LAST_FRAME_US);
         } else if is_stopped {
@@ -143,7 +155,9 @@ impl Camera {
     fn set_pace(self, lab: &mut Lab, from: Instant, to: Instant) -> u64 {
         let mut pace = lab.pace;
         let is_slow = pace.fill(to.since(from));
-        // A short recording of the overview plays as the lab does, one topic at a time.
+        // A short recording of the overview keeps the lab's own pacing, which follows one topic,
+        // such as an election, at a time. Any other recording plays at the speed just fitted to its
+        // span.
         if is_slow && !self.is_picture_only && lab.follows_topic() {
             lab.limits.end = Some(to);
         } else {
@@ -167,6 +181,8 @@ impl Camera {
         let start = if is_still { from } else { talk.before(from).unwrap_or(from) };
         navigate_talk::stand(state, start);
 
+        // For each stop, record the motion that leads to it, and then hold its final picture.
+        // `stand` jumps to a stop, and `OPENS` is the title slide, to which no motion leads.
         for stop in talk.stops().filter(|stop| (from..=to).contains(stop)) {
             if !is_still && stop != TalkPosition::OPENS {
                 navigate_talk::perform(state, TalkAction::Next);
@@ -195,6 +211,7 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
 /// Returns how long a recording pauses at a stop: the time to read its text, or twice that for a
 /// question.
 fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
+    // `Opens` is the title, `Begins` the start of a step, and `Stands` its end.
     let step = &talk.beats[stop.beat];
     match stop.phase {
         Phase::Opens => reading_us(&talk.goal),
@@ -231,9 +248,10 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     trimmed(&Camera { size, is_picture_only: true }.frame(&state))
 }
 
-/// On paper, no sentence points at the picture, and no part of it is newer than another.
-fn remove_emphasis(slide: &mut Shown) {
-    slide.sentence = Phrase::default();
+/// Prepares a slide for print: removes the caption and the question, whose words highlight parts of
+/// the picture, and gives all rows the same emphasis.
+fn remove_emphasis(slide: &mut RenderedSlide) {
+    slide.caption = Phrase::default();
     slide.question = None;
     for scene in slide.frames.iter_mut().flat_map(|frame| &mut frame.scenes) {
         for row in scene.rows.iter_mut().flatten() {

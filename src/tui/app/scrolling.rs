@@ -1,4 +1,7 @@
 //! Scrolls whatever is in front, by the wheel or by keys.
+//!
+//! Manual mode (the user delivers each message) and the explanation of a failure each have a scroll
+//! offset. The sequence diagram of an ordinary run scrolls by moving its selection instead.
 
 use ratatui::buffer::Buffer;
 
@@ -16,7 +19,7 @@ use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 
 /// Number of rows scrolled per wheel notch.
 const WHEEL_ROWS: isize = 3;
-/// Number of rows by which a key scrolls a sequence diagram. A diagram can be this short.
+/// Number of rows by which a key scrolls a sequence diagram. As few rows as this may be visible.
 pub(super) const DIAGRAM_ROWS: isize = 5;
 
 /// Handles a notch of the wheel over `pane`. A text moves by some rows, and a selection by one.
@@ -29,7 +32,9 @@ pub(super) fn wheel(state: &mut State, pane: Option<Pane>, is_up: bool) {
                 perform(state, arrow);
             }
         }
+        // These overlays have nothing to scroll.
         (Some(Overlay::Share(_) | Overlay::Prompt(Prompt::Text { .. } | Prompt::Leave(_))), _) => {}
+        // These overlays handle keys and not commands, so press an arrow key.
         (Some(Overlay::Palette(_) | Overlay::Glossary(_) | Overlay::Prompt(_)), _) => {
             let arrow_key = if is_up { Code::Up } else { Code::Down };
             keys::handle(state, arrow_key.into());
@@ -87,8 +92,8 @@ pub(super) fn focus_pane(lab: &mut Lab, pane: Pane) {
     }
 }
 
-/// Scrolls manual mode or the explanation. Only drawing them tells where they end, so a step that
-/// changes nothing is taken back.
+/// Scrolls manual mode or the explanation. Their length is known only when they are drawn, so this
+/// compares the frames before and after, and undoes a step that has changed nothing.
 pub(super) fn scroll_diagram(state: &mut State, rows: isize) {
     let frame_before = draw_off_screen(state);
     shift_diagram(state, rows);

@@ -2,6 +2,9 @@
 //!
 //! Every screen is designed for 80x24, and leaves out pictures or text below that. So one rule
 //! covers them all, and no screen reports what it has left out.
+//!
+//! The notice normally takes the window's last row. If the screen cannot spare that row, the notice
+//! is drawn over the title instead.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -30,6 +33,7 @@ pub(super) enum Notice {
 }
 
 impl Notice {
+    /// Decides where the notice goes for the screen in front.
     pub fn of(front: Front<'_>, window: Rect) -> Notice {
         let is_large_enough = window.width >= FULL_WIDTH && window.height >= FULL_HEIGHT;
         if is_large_enough || !CAN_ENLARGE {
@@ -74,11 +78,13 @@ fn needs_every_row(front: Front<'_>, window: Rect) -> bool {
     let (overview_width_min, overview_height_min) = overview::LEAST;
     let is_wide = window.width >= overview_width_min;
     let height = window.height;
+    // `HEIGHT_MIN` is the least height at which any screen is drawn. In a wide window, an incident
+    // and the overview also have a height at which their picture only just fits.
     match front {
-        // Avoid covering its first row, which offers to resume a run.
+        // The home screen's first row offers to resume a run, so avoid covering it.
         Front::Home => height < HEIGHT_MIN,
-        // Avoid covering its first row, which has the time of day. A narrow title has no room for
-        // both that and the notice.
+        // An incident's title has the time of day, so avoid covering it. A narrow title has no room
+        // for both the time and the notice.
         Front::Incident(_) => {
             height < HEIGHT_MIN || (is_wide && height == incident::STORY_HEIGHT_MIN)
         }

@@ -1,4 +1,7 @@
-//! The `App`: the stack of screens that the released `State` has no place for.
+//! The `App`: the stack of screens, and the other private state of the UI.
+//!
+//! `State` is a public struct whose fields are all public, so adding a field would break its users.
+//! The `App` is therefore stored in a private attachment of `State::keymap`. `State::app` reads it.
 //!
 //! From back to front, the user sees the top screen of the stack, the open run if there is one, a
 //! dialog over that run, and the overlay. A screen keeps the run that it covers until it closes, so
@@ -23,9 +26,9 @@ use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::setting_history::SettingHistory;
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::screen::{Request, Screen};
-use crate::tui::screen_context::{Context, Place, Practice};
+use crate::tui::screen_context::{Context, Practice, SearchEntry};
 
-type KeepTheme = fn(&str) -> Result<(), String>;
+type SaveTheme = fn(&str) -> Result<(), String>;
 
 #[derive(Debug, Default)]
 pub(crate) struct App {
@@ -36,24 +39,29 @@ pub(crate) struct App {
     pub(super) pending: Option<Pending>,
     /// The cluster that runs on the home screen.
     pub(super) showcase: Option<Showcase>,
+    /// The learner's results in on-call cases and design briefs, for the home screen.
     pub(super) practice: Practice,
+    /// The learner's progress on the 30-minute path through the course.
     pub(super) short_path: LessonStatus,
     /// Saves the name of a theme that the user has chosen.
-    pub keep_theme: Option<KeepTheme>,
+    pub keep_theme: Option<SaveTheme>,
     /// The selected item in the menu of fault variants.
     pub(super) variant_index: usize,
     /// The heading of each row in the menu of comparisons.
     pub(super) comparison_groups: Vec<Group>,
     /// The settings that the open search can change, or why there are none.
     pub(super) settings: Option<Result<SettingForm, &'static str>>,
+    /// The settings that the user has typed into the search, for recall with the arrow keys.
     pub(super) history: SettingHistory,
     /// Lets the terminal show the progress of a key's work, and stop it.
     pub meter: Option<Meter>,
+    /// The cached layout of the open help.
     pub(super) help: Option<help::Layout>,
     /// The home screen's entries for the open search, which draws them in every frame.
-    pub(super) places: Option<Vec<Place>>,
+    pub(super) places: Option<Vec<SearchEntry>>,
 }
 
+/// One screen of the stack.
 #[derive(Debug)]
 struct Layer {
     screen: Box<dyn Screen>,
@@ -93,6 +101,7 @@ impl App {
 }
 
 impl State {
+    /// Returns the `App`, or an empty one if `app_mut` has not created it yet.
     pub(crate) fn app(&self) -> &App {
         static EMPTY: App = App {
             screens: Vec::new(),
@@ -108,7 +117,7 @@ impl State {
             help: None,
             places: None,
             practice: Practice { cases: 0, briefs: Vec::new() },
-            short_path: LessonStatus::Open,
+            short_path: LessonStatus::NotStarted,
         };
         self.keymap.attachment.get().unwrap_or(&EMPTY)
     }
@@ -202,21 +211,22 @@ impl State {
         let replaces_run =
             requests.iter().any(|request| matches!(request, Request::Open(_) | Request::Run(_)));
         if replaces_run {
-            self.discard_run(|state| state.serve_all(requests));
+            self.discard_run(|state| state.apply_requests(requests));
         } else {
-            self.serve_all(requests);
+            self.apply_requests(requests);
         }
     }
 
-    fn serve_all(&mut self, requests: Vec<Request>) {
+    fn apply_requests(&mut self, requests: Vec<Request>) {
         for request in requests {
             match request {
-                Request::Say(text) => self.say(text),
+                Request::Notify(text) => self.say(text),
                 Request::Open(start) => self.open(start),
                 Request::Run(lab) | Request::RunAsAgreed(lab) => self.open_run(*lab),
                 Request::Glossary(text) => {
                     self.cover(Overlay::Glossary(GlossaryOverlay::of_text(&text)));
                 }
+                // Make the home screen rebuild its list, which shows saved progress.
                 Request::Saved => self.home.listed = None,
                 Request::Practise(lesson) => drive_lesson::practise(self, &lesson),
                 Request::PracticeList => open_home_selection::show_practice(self),

@@ -1,4 +1,8 @@
 //! The state of the UI: the open screen, its overlay and its messages.
+//!
+//! A `Lab` is one simulated run with its view. `State::open` opens a run, lesson or talk,
+//! `State::front` decides which screen the user sees, and `State::context` makes the read-only view
+//! that screens draw from. The stack of screens is in the `stack` module.
 
 use std::collections::VecDeque;
 
@@ -212,6 +216,8 @@ impl State {
         match start {
             Start::Home => self.place = OpenScreen::Home,
             Start::Lab { scenario, seed, name } => {
+                // A homework (a task to solve in the run) is encoded in the name. The run then
+                // takes the name of the homework's scenario.
                 let homework = decode_homework(&name);
                 let name = homework.as_ref().map_or(name, |homework| homework.scenario.clone());
                 let mut lab = Lab::new(Session::new(*scenario, seed), name);
@@ -274,6 +280,7 @@ impl State {
 
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
+        // Remember which failure classes the user has already tried.
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
 
         // A restart keeps the homework.
@@ -286,6 +293,7 @@ impl State {
         if lab.homework.is_some() {
             lab.skip_to_first_response();
         }
+        // Pause a scripted run before its first action.
         lab.cue_script();
 
         self.make_way_for_run();
@@ -295,7 +303,8 @@ impl State {
         self.after_run_changed();
     }
 
-    /// Forgets the names and the layout of the run that was shown before.
+    /// Gives the theme the node names of the new run, and drops the layout and search data cached
+    /// for the previous one.
     pub(super) fn after_run_changed(&mut self) {
         let names = self.scenario().map(Names::of).unwrap_or_default();
         self.theme = self.theme.clone().with_names(names);
@@ -418,7 +427,11 @@ impl State {
     pub(crate) fn context(&self) -> Context<'_> {
         Context {
             front: self.front(),
-            stacked: self.app().top().filter(|screen| !screen.is_dialog()).map(Screen::name),
+            stacked_screen_name: self
+                .app()
+                .top()
+                .filter(|screen| !screen.is_dialog())
+                .map(Screen::name),
             is_in_home_list: self.home.is_in_list(),
             practice: &self.app().practice,
             short_path: self.app().short_path,
@@ -428,7 +441,7 @@ impl State {
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
             settings: self.app().settings.as_ref(),
             has_earlier_settings: !self.app().history.is_empty(),
-            places: self.app().places.as_deref(),
+            search_entries: self.app().places.as_deref(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,
             keymap: &self.keymap,
@@ -438,12 +451,13 @@ impl State {
     }
 }
 
-/// Reads the homework that a run's name carries as a directive, if it does.
+/// Decodes the homework that is encoded in a run's name, if there is one.
 fn decode_homework(name: &str) -> Option<Homework> {
-    let text = Payload::Homework.unwrap(name)?;
+    let text = Payload::Homework.decode(name)?;
     read_ron("", text).ok()
 }
 
+/// Returns the named theme, adapted to the terminal's characters and colours.
 fn resolve_theme(options: &Options, name: &str) -> Option<Theme> {
     let theme = Theme::named(name)?.with_ascii(options.ascii);
     let theme = if options.true_colour { theme } else { theme.with_few_colours() };

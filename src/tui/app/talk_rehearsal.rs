@@ -4,6 +4,14 @@
 //! presses wherever the talk pauses. Both passes must show the same screens, and these must match
 //! the talk's text. No terminal is used, but the application state and key handling are the real
 //! ones.
+//!
+//! `rehearse` is the entry point. It calls `give` for the first pass, checks the talk, and calls
+//! `try_things` at each pause of the second pass.
+//!
+//! A talk consists of steps (`beats`). A *stop* is a position at which it pauses: the title, the
+//! start of a step (`Phase::Begins`), or its end (`Phase::Stands`). A *headline* is a run's status,
+//! such as `NO LEADER`, and a step's `shows` is the headline that it expects. A talk has either
+//! slides (a `deck`) or, in the older format, a caption for each step over the run's own screen.
 
 use std::collections::BTreeMap;
 
@@ -18,9 +26,9 @@ pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
 use crate::talks::audience_votes::Votes;
-use crate::talks::deck::Surprise;
+use crate::talks::deck::RehearsalProblem;
 use crate::talks::{Phase, Talk, TalkPosition, TalkStep};
-use crate::tui::course::figure::Shortfall;
+use crate::tui::course::figure::FigureReport;
 use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
@@ -44,8 +52,8 @@ const RANDOM_KEY_PRESSES: u64 = 12;
 /// The keys from which random presses are drawn: most of the keys that control a run, but not the
 /// two that quit.
 const RANDOM_KEYS: &str = " .,][=+-0123456789wcdvtMfr:/?bjkhl\nxaeHn\t";
-/// The most presses that lead to the next pause: to unblank, to leave a prompt, to go on, and to skip
-/// the playback.
+/// Upper bound on the Page Down presses needed to reach the next stop. Separate presses may be
+/// needed to unblank the screen, leave a prompt, advance, and skip the playback.
 const PRESSES_PER_STOP_MAX: usize = 8;
 /// Number of frames to run after each random key press.
 const FRAMES_PER_KEY: usize = 3;
@@ -77,7 +85,7 @@ pub(crate) fn text_of(screen: &Buffer) -> String {
 }
 
 fn line_of(row: &[Cell]) -> String {
-    let text: String = glyphs(row).iter().map(|(cell, _)| cell.symbol()).collect();
+    let text: String = glyphs(row).iter().map(|glyph| glyph.cell.symbol()).collect();
     format!("{}\n", text.trim_end())
 }
 
@@ -111,8 +119,8 @@ fn headline_matches(headline: &str, expected: &str) -> bool {
 
 /// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
 /// status headline differs from the one that the talk expects.
-fn check_variant_headlines(talk: &Talk) -> Vec<Surprise> {
-    let mut surprises = Vec::new();
+fn check_variant_headlines(talk: &Talk) -> Vec<RehearsalProblem> {
+    let mut problems = Vec::new();
     for (index, step) in talk.beats.iter().enumerate() {
         let plays = false;
         let runs = VariantRuns::default().at(talk, TalkPosition::stands(index), plays);
@@ -120,14 +128,14 @@ fn check_variant_headlines(talk: &Talk) -> Vec<Surprise> {
             let headline = verdict(&Lab::new(session, String::new()));
             let expected = &variant.shows;
             if !expected.is_empty() && !headline_matches(&headline, expected) {
-                surprises.push(Surprise::Error(format!(
+                problems.push(RehearsalProblem::Error(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
                     step.name
                 )));
             }
         }
     }
-    surprises
+    problems
 }
 
 /// How long the simulated speaker waits before pressing the next key.
@@ -195,6 +203,7 @@ fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
     let (Some(presenter), Some(lab)) = (state.presenter(), &state.lab) else { return false };
     let is_moving = lab.running || presenter.played_us.is_some();
     let is_covered = presenter.is_blank || state.has_overlay();
+    // `has_put` checks that the run still follows the talk's script.
     presenter.stop == stop && !is_moving && !is_covered && presenter.has_put(lab)
 }
 
@@ -325,61 +334,63 @@ fn numbers_not_on_screen<'a>(
 }
 
 /// Lists what the slide on the screen gets wrong or cannot show.
-fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
+fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem>> {
     let (presenter, slide) = slide::shown(&state.context())?;
     let deck = presenter.deck.as_ref()?;
     let mut screen = blank_screen();
-    let shortfall = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
+    let report = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
 
+    // Lint the slide, given the text that its headline and picture show.
     let text = text_of(&screen);
-    let picture = shortfall.picture;
+    let picture = report.picture;
     let picture_lines: Vec<_> =
         text.lines().skip(picture.y.into()).take(picture.height.into()).collect();
     let headline_and_picture = format!("{} {}", slide.headline, picture_lines.join(" "));
-    let mut surprises = deck.lint(stop, slide, &headline_and_picture);
-    surprises.extend(shortfall.missing.iter().map(|target| slide.unmarked(target)));
+    let mut problems = deck.lint(stop, slide, &headline_and_picture);
+    problems.extend(report.missing.iter().map(|target| slide.unmarked(target)));
 
-    // Only an author can make a slide fit, or write its notes.
+    // Skip these checks for generated slides, which have no author to shorten them or to write
+    // notes.
     if deck.is_authored {
-        surprises.extend(layout_warnings(&shortfall, &text).into_iter().map(Surprise::Warning));
+        problems.extend(layout_warnings(&report, &text).into_iter().map(RehearsalProblem::Warning));
         if stop.phase == Phase::Stands && presenter.talk.beats[stop.beat].notes.trim().is_empty() {
-            surprises.push(Surprise::Error("no speaker notes".to_owned()));
+            problems.push(RehearsalProblem::Error("no speaker notes".to_owned()));
         }
     }
-    Some(surprises)
+    Some(problems)
 }
 
-/// Lists what a slide had no room for.
-fn layout_warnings(shortfall: &Shortfall, screen_text: &str) -> Vec<String> {
+/// Lists what a slide had no room for. Its *cast* is the nodes and messages that it asks to show.
+fn layout_warnings(report: &FigureReport, screen_text: &str) -> Vec<String> {
     let mut warnings = Vec::new();
-    if shortfall.overflows || screen_text.contains('…') {
+    if report.overflows || screen_text.contains('…') {
         let (width, height) = SCREEN;
         warnings.push(format!("it does not fit {width}x{height}"));
     }
-    for word in &shortfall.omitted {
+    for word in &report.omitted {
         warnings.push(format!(
             "the cast asks for `{word}`, but no such message is drawn; put both of its ends in the \
              cast, ask for fewer messages, or use `view: Sequence`"
         ));
     }
-    if shortfall.has_hidden_message {
+    if report.has_hidden_message {
         warnings.push("a message has no room for its label; use `view: Sequence`".to_owned());
     }
     warnings
 }
 
 /// Lists what a step of an older talk gets wrong or cannot show.
-fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<Surprise> {
-    let mut surprises = Vec::new();
+fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
+    let mut problems = Vec::new();
     let headline = &shown.verdict;
     let expected = &step.shows;
     let has_expectation = shown.stop.phase == Phase::Stands && !expected.is_empty();
     if has_expectation && !headline_matches(headline, expected) {
         let message = format!("the headline is {headline}; the talk expects {expected}");
-        surprises.push(Surprise::Error(message));
+        problems.push(RehearsalProblem::Error(message));
     }
-    surprises.extend(caption_warnings(step, shown).into_iter().map(Surprise::Warning));
-    surprises
+    problems.extend(caption_warnings(step, shown).into_iter().map(RehearsalProblem::Warning));
+    problems
 }
 
 /// Lists a caption's numbers that are not on the screen, and its lines that do not fit.
@@ -412,52 +423,55 @@ fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
 }
 
 /// Lists the errors and warnings in a talk, given the screens of its first pass.
-fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<Surprise> {
-    let mut surprises: Vec<_> =
-        talk.idle_lines(usize::MAX).into_iter().map(Surprise::Idle).collect();
+fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
+    let mut problems: Vec<_> =
+        talk.idle_lines(usize::MAX).into_iter().map(RehearsalProblem::Idle).collect();
     if let Some(mut deck) = talk.deck() {
-        surprises.extend(deck.usage_problems(Usage::errors).into_iter().map(Surprise::Error));
-        surprises.extend(deck.unfounded_answers().into_iter().map(Surprise::Warning));
-        surprises.extend(deck.usage_problems(Usage::warnings).into_iter().map(Surprise::Warning));
+        problems
+            .extend(deck.usage_problems(Usage::errors).into_iter().map(RehearsalProblem::Error));
+        problems.extend(deck.unfounded_answers().into_iter().map(RehearsalProblem::Warning));
+        problems.extend(
+            deck.usage_problems(Usage::warnings).into_iter().map(RehearsalProblem::Warning),
+        );
     }
 
     let mut state = open(talk);
     let has_slides = state.presenter().is_some_and(|presenter| presenter.deck.is_some());
     if has_slides {
-        surprises.extend(check_slides(&mut state, talk));
-        surprises.dedup();
+        problems.extend(check_slides(&mut state, talk));
+        problems.dedup();
     } else {
-        surprises.extend(check_older_talk(talk, screens));
+        problems.extend(check_older_talk(talk, screens));
     }
-    surprises
+    problems
 }
 
 /// Shows each slide of the open talk, and checks it.
-fn check_slides(state: &mut State, talk: &Talk) -> Vec<Surprise> {
-    let mut surprises = Vec::new();
+fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
+    let mut problems = Vec::new();
     for stop in talk.stops() {
         controllers::navigate_talk::stand(state, stop);
-        for surprise in check_slide(state, stop).unwrap_or_default() {
-            surprises.push(surprise.at(&talk.beats[stop.beat].name));
+        for problem in check_slide(state, stop).unwrap_or_default() {
+            problems.push(problem.at(&talk.beats[stop.beat].name));
         }
     }
-    surprises
+    problems
 }
 
 /// Checks the screens, the side-by-side runs and the speaker notes of a talk without slides.
-fn check_older_talk(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<Surprise> {
-    let mut surprises = Vec::new();
+fn check_older_talk(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
+    let mut problems = Vec::new();
     for screen in screens {
         let step = &talk.beats[screen.stop.beat];
-        for surprise in check_step(step, screen) {
-            surprises.push(surprise.at(&step.name));
+        for problem in check_step(step, screen) {
+            problems.push(problem.at(&step.name));
         }
     }
-    surprises.extend(check_variant_headlines(talk));
+    problems.extend(check_variant_headlines(talk));
     for step in talk.beats.iter().filter(|step| step.notes.trim().is_empty()) {
-        surprises.push(Surprise::Error("no speaker notes".to_owned()).at(&step.name));
+        problems.push(RehearsalProblem::Error("no speaker notes".to_owned()).at(&step.name));
     }
-    surprises
+    problems
 }
 
 /// Lists the errors and warnings in a talk: unexpected status headlines, lines that do nothing,
@@ -469,14 +483,14 @@ pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
 /// Rehearses a talk twice, with `salt` as the seed for the random keys. Returns the screens shown
 /// and the errors and warnings found.
 pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<String>) {
-    let (shown, surprises) = rehearsal(talk, salt);
-    (shown, surprises.iter().map(ToString::to_string).collect())
+    let (shown, problems) = rehearsal(talk, salt);
+    (shown, problems.iter().map(ToString::to_string).collect())
 }
 
 /// Like `rehearse`, but tells errors from warnings.
-pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Surprise>) {
+pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<RehearsalProblem>) {
     let screens = give(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
-    let mut surprises = check(talk, &screens);
+    let mut problems = check(talk, &screens);
 
     // The second pass presses random keys at each stop, and must show the same screens.
     let mut first_pass = screens.iter();
@@ -486,9 +500,9 @@ pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Su
         if expected != Some(&screen) {
             let text =
                 format!("the screen differs after random key presses; it shows {}", screen.verdict);
-            surprises.push(Surprise::Warning(text).at(&talk.beats[stop.beat].name));
+            problems.push(RehearsalProblem::Warning(text).at(&talk.beats[stop.beat].name));
         }
         try_things(state, mix(salt ^ stop.beat as u64));
     });
-    (screens, surprises)
+    (screens, problems)
 }

@@ -1,4 +1,7 @@
 //! On-screen buttons for the available keys, for devices without a keyboard.
+//!
+//! `of` builds the buttons from the same *offers* (groups of commands with one label) as the
+//! footer. A button only names a key, so a tap behaves exactly like that key press.
 
 use super::state::{Overlay, State};
 use crate::lessons::{Input, Offer};
@@ -72,6 +75,8 @@ pub fn of(state: &State) -> Vec<Button> {
         Some(Overlay::Palette(_)) => fixed_buttons(&LIST_BUTTONS),
         Some(Overlay::Prompt(prompt)) => prompt_buttons(state, prompt),
     };
+    // Give every overlay a way to close it. A board is treated as a screen, and has the common
+    // keys.
     if !matches!(state.overlay(), None | Some(Overlay::Board(_))) {
         buttons.push(Button::new("esc", "back"));
     }
@@ -131,7 +136,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
     let mut buttons = match context.front {
         Front::Home => offered_buttons(&context, &home::offers(&state.home, &context)),
         Front::Board(_) | Front::Screen(_) | Front::Manual(_) | Front::Explanation(_) => {
-            offered_buttons(&context, &context.own_offers())
+            offered_buttons(&context, &context.screen_offers())
         }
         Front::Incident(lab) if context.presenter.is_none() => {
             offered_buttons(&context, &run_offers::of_incident(lab))
@@ -174,6 +179,8 @@ fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
     let context = state.context();
     let mut buttons = Vec::new();
     for (keys, label) in key_hints::footer(&context, lab).all() {
+        // Put a button for each failure class next to the arrows that choose its target. The arrows
+        // are spelled out, because a button needs keymap notation.
         if keys == context.hints().hint(&LEFT_RIGHT) {
             buttons.extend(injectable_classes(state));
             buttons.extend(buttons_for_keys("left right", &label));
@@ -181,6 +188,7 @@ fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
             buttons.extend(buttons_for_keys(&keys, &label));
         }
     }
+    // A slide gets only the buttons of its footer.
     if matches!(context.front, Front::Slide(..)) {
         return buttons;
     }

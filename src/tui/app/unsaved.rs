@@ -1,4 +1,8 @@
 //! Asks before a run, a case or a design that is not saved is closed or replaced.
+//!
+//! Wrap such a change in `State::discard_run`. If nothing would be lost, the change happens at
+//! once. Otherwise `ask` stores it as `Pending` and opens a prompt, and `answer` carries it out,
+//! opens the dialog for saving, or cancels.
 
 use std::fmt;
 
@@ -46,7 +50,7 @@ impl State {
         }
     }
 
-    /// Like `discard_run`, for a command whose key answers the question.
+    /// Like `discard_run`, but pressing the key of `command` again also confirms.
     pub(super) fn discard_run_for(
         &mut self,
         command: Command,
@@ -65,6 +69,8 @@ pub(super) fn ask(
     then: impl FnOnce(&mut State) + Send + Sync + 'static,
 ) {
     state.app_mut().pending = Some(Pending { command, then: Box::new(then) });
+    // The public `Prompt::Leave` can hold only an `Action`. If the command has none, the prompt
+    // names the key of `Open`, which always confirms.
     let action = command.as_released().unwrap_or(Action::Open);
     state.ask(Prompt::Leave(action));
 }

@@ -1,4 +1,13 @@
-//! Draws every beat of a lesson, and reports what a learner could not see or would not know.
+//! Checks a lesson for its author: draws every page off screen, and warns of anything that does not
+//! fit, or that uses a glossary term before the course has introduced it.
+//!
+//! A lesson is a list of *steps*, and a step is a list of *beats*. A beat is one page: a statement,
+//! a question or a task. The step's *cast* lists what its picture shows, and each entry is a
+//! `Member`. A *turn* is a beat with the choices made so far. A beat's text can *point* at items in
+//! the picture.
+//!
+//! `check` returns the warnings. `unknown_names` separately checks the members that show a
+//! dashboard from the on-call game.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,6 +30,7 @@ use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 
+/// The terminal sizes at which every page is checked, in columns and rows.
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
 type Terms = BTreeSet<&'static str>;
@@ -30,8 +40,9 @@ fn glossary_names(words: &[String]) -> Terms {
     words.iter().filter_map(|word| glossary::find(word)).map(|term| &*term.name).collect()
 }
 
-/// Lists the terms that the course introduces before `lesson`. A lesson outside the course follows
-/// all of it, but its learners do not yet know the terms that it introduces itself.
+/// Lists the terms that the course introduces before `lesson`. A lesson outside the course is
+/// assumed to come after all of it, so it may use every term except those that it introduces
+/// itself.
 fn known_before(lesson: &CourseLesson) -> Terms {
     let earlier_lessons: Vec<CourseLesson> = LESSONS[..COURSE]
         .iter()
@@ -94,6 +105,7 @@ fn check_page(
     None
 }
 
+/// Checks that a dashboard's on-call case exists, and has the node that the lesson probes.
 fn check_dashboard(member: &Member) -> Option<Problem> {
     let Member::Dashboard { case, probed, .. } = member else { return None };
     let Some(dashboard) = excerpt::deal(member) else {
@@ -134,7 +146,7 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Checks a beat before a choice is made, and after each.
+    /// Checks a beat before a choice is made, and then `outcomes`, the state after each choice.
     fn check_beat(&mut self, player: &Player, outcomes: &[Player]) {
         let place = player.turn().place;
         let beat = player.beat();
@@ -148,13 +160,14 @@ impl Checker<'_> {
 
     /// Adds at most one warning for what `player` shows now, and none that its step already has.
     fn check_turn(&mut self, player: &Player, path: &[PathStep]) {
-        // What the run does not have is an error, and needs no warning as well.
+        // Skip a text that refers to something that the run lacks. That is already an error.
         let phrase = player.reply().map_or_else(|| player.text(), |reply| reply.phrase);
         if course::untrue(&phrase, player.turn().picture(), &[]).is_some() {
             return;
         }
 
         let Some(warning) = self.check_frames(player) else { return };
+        // A path begins with `steps` and the step's index.
         let step_path = &path[..2];
         let is_repeated = self.warnings.iter().any(|earlier| {
             earlier.message == warning.message && earlier.path.starts_with(step_path)
@@ -164,7 +177,8 @@ impl Checker<'_> {
         }
     }
 
-    /// Returns the first warning for the page at rest, or else for the latest frame that has one.
+    /// Returns the first warning for the page after its animation, or else for the latest frame of
+    /// the animation that has one.
     fn check_frames(&mut self, player: &Player) -> Option<Problem> {
         self.screen.player = player.clone();
         self.screen.begin_motion(0);
@@ -184,10 +198,12 @@ impl Checker<'_> {
     }
 }
 
-/// Lists what depends on how we draw and label things, and so can only be a warning.
+/// Lists a lesson's warnings. They are not errors, because they depend on how this version of
+/// faultlab draws and labels things.
 pub(crate) fn check(lesson: Arc<CourseLesson>, context: &Context<'_>) -> Vec<Problem> {
     let mut known = known_before(&lesson);
-    // The chain names its stages from the start, also in the lesson that defines them.
+    // The picture's fault → error → failure chain shows these three words from the start, even in
+    // the lesson that defines them.
     known.extend(STAGES);
     let first_beat = Player::resume(lesson.clone(), LessonProgress::default());
     let screen = LessonScreen::new(String::new(), first_beat);

@@ -1,10 +1,14 @@
-//! The choices of a question or a task, as far as they have been tried.
+//! Lays out the numbered choices of a lesson's question or task, and marks those already tried.
+//!
+//! A *beat* is one page of a lesson, and the *turn* records the learner's choices on it. A choice
+//! may start an animation, during which `played_us` is set.
 
 use super::LessonScreen;
 use crate::lessons::course::format::Beat;
 use crate::lessons::course::format::ChoiceTexts;
 use crate::tui::page::choices::{Choice, Choices, Look};
 
+/// Decides how to draw the choice at `index`.
 fn look(screen: &LessonScreen, index: usize) -> Look {
     let turn = screen.player.turn();
     let is_moving = screen.played_us.is_some();
@@ -17,7 +21,7 @@ fn look(screen: &LessonScreen, index: usize) -> Look {
         return if is_right { Look::Right } else { Look::Wrong };
     }
 
-    // An answered question reveals its right option once the motion is over.
+    // An answered question reveals its right option once the animation is over.
     if let Beat::Ask { options, .. } = screen.player.beat()
         && !turn.chosen.is_empty()
     {
@@ -36,6 +40,7 @@ fn lay_out(beat: &Beat, look: impl Fn(usize) -> Look, width: u16) -> Choices {
 
 /// Returns the most rows that the choices of a beat can take.
 pub(super) fn height(beat: &Beat, width: u16) -> u16 {
+    // Measure every choice with a mark after it, since the mark can make it wrap.
     lay_out(beat, |_| Look::Wrong, width).rows.len() as u16
 }
 

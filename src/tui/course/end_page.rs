@@ -1,4 +1,9 @@
 //! The last page of a lesson: the score, what it taught, and what to do next.
+//!
+//! The page is a list of labelled paragraphs, which `paragraphs` puts in order. A learner who
+//! misses the pass mark by some number of answers (the *shortfall*) is offered a *retry*, and
+//! passes with that many right answers in a row (the *streak*). The *30-minute path* is a short
+//! route through the course.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -47,6 +52,7 @@ impl Paragraph {
     }
 }
 
+/// Says whether the learner passed, with their score.
 fn verdict(player: &Player) -> Paragraph {
     let goal = &player.lesson.goal;
     let score = player.score();
@@ -131,9 +137,10 @@ fn task_offer(screen: &LessonScreen) -> Option<Paragraph> {
     Some(Paragraph::new("Your turn", format!("{title}. You inject the fault yourself.")))
 }
 
+/// Says what comes next, if the learner is on the 30-minute path.
 fn path_offer(screen: &LessonScreen) -> Option<Paragraph> {
     let text = match screen.next_stop? {
-        Stop::Rest(name) => {
+        Stop::AfterPath(name) => {
             format!(
                 "The 30-minute path ends here. The course goes on with {}",
                 lessons::label(name)
@@ -176,7 +183,7 @@ pub(super) fn aloud(screen: &LessonScreen) -> String {
     texts.join(" ")
 }
 
-/// Returns the number of rows that do not fit.
+/// Draws the page, and returns the number of rows that do not fit.
 pub(super) fn draw(
     screen: &LessonScreen,
     context: &Context<'_>,

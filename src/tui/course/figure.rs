@@ -1,4 +1,13 @@
-//! What a lesson and a slide share: a sentence, and the picture that it points at.
+//! Draws the picture of a lesson's page or a talk's slide, and wraps the sentence that goes with
+//! it.
+//!
+//! The *cast* lists what the picture shows, and each entry is a `Member`. `cast::draw` draws most
+//! members. This file adds those that come from other screens, such as an incident's map or an
+//! on-call dashboard. A `Day` is the run of an incident, and a *scene* is the part of a picture for
+//! one run.
+//!
+//! A *pointer* links words of the sentence to items in the picture. Both get the same colour, or
+//! *ink*.
 
 use std::collections::BTreeSet;
 
@@ -23,22 +32,26 @@ use crate::tui::widgets::theme::StyleRole;
 const HISTORY_ROWS_MIN: u16 = 4;
 const HISTORY_ROWS_MAX: u16 = 10;
 
-/// What a page could not show.
+/// The result of drawing a figure: where the picture is, what it could not show, and the colours
+/// that its pointers got.
 #[derive(Debug, Default)]
-pub(crate) struct Shortfall {
+pub(crate) struct FigureReport {
+    /// The area that the picture covers.
     pub picture: Rect,
-    /// The number of rows that the picture takes.
+    /// The number of rows that the picture needs, which may be more than it got.
     pub height: u16,
     pub overflows: bool,
+    /// Whether a message had no room for its label.
     pub has_hidden_message: bool,
-    /// The words of the cast that choose messages of which none is drawn.
+    /// The cast's message selectors that match messages, none of which was drawn.
     pub omitted: BTreeSet<String>,
+    /// The pointers' targets that are not on the screen.
     pub missing: Vec<String>,
     /// The colour of each pointer.
-    pub inks: Vec<StyleRole>,
+    pub pointer_colours: Vec<StyleRole>,
 }
 
-/// Wraps pieces of a phrase. Words that point have their pointer's colour, if `inks` has one.
+/// Wraps a sentence, after the prefix `lead`. The words of a pointer get its colour from `inks`.
 pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16) -> Vec<Spans> {
     let mut spans = lead;
     for piece in pieces {
@@ -49,20 +62,25 @@ pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16
     reflow(&spans, 0, width)
 }
 
+/// An animated picture, and the sentence that points at it.
 #[derive(Clone, Copy)]
 pub(crate) struct Figure<'a> {
     pub frames: &'a [Picture],
     pub cast: &'a [Member],
     pub dashboard: Option<&'a Dashboard>,
-    /// For how long the motion has played, or `None` once it is over.
+    /// For how long the animation has played, or `None` once it is over.
     pub played_us: Option<u64>,
+    /// The sentence whose pointers are marked in the picture.
     pub pointing: &'a Phrase,
+    /// Whether there is room for blank rows between the parts.
     pub is_roomy: bool,
     pub is_centred: bool,
 }
 
 impl Figure<'_> {
-    /// Draws the cast's map beneath the clock's row, and returns the number of rows used.
+    /// Draws an incident's map if the cast has one, and beneath it the chart if the cast has
+    /// `History` and it fits. Leaves the top rows to the clock and the title. Returns the rows used
+    /// below those.
     fn draw_map(
         &self,
         picture: &Picture,
@@ -76,7 +94,7 @@ impl Figure<'_> {
         let heading_rows = 1 + u16::from(!scene.title.is_empty());
         let (_, area) = split_top(canvas.area, heading_rows + gap);
 
-        // The request sets out once the clock has stopped.
+        // The request on the map starts to move once the picture's own animation has ended.
         let trip_us =
             self.played_us.and_then(|played_us| played_us.checked_sub(motion::end_us(self.frames)));
         let claims = self.pointing.pointers.iter().flatten();
@@ -85,6 +103,7 @@ impl Figure<'_> {
         map.draw(context.theme, area, canvas.buf);
         let map_rows = map.height(context.theme, area.width);
 
+        // Leave room for the fault → error → failure chain, which `cast::draw` adds.
         let chain_rows = cast::chain::height(scene, area.width);
         let free_rows = area.height.saturating_sub(map_rows + chain_rows);
         if !self.cast.contains(&Member::History) || free_rows < HISTORY_ROWS_MIN {
@@ -119,7 +138,8 @@ impl Figure<'_> {
         }
     }
 
-    pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> Shortfall {
+    /// Draws the current frame, and marks the pointers' targets once the animation is over.
+    pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> FigureReport {
         let area = canvas.area;
         let (picture, percent) = motion::frame(self.frames, self.played_us);
         let day = picture.scenes.first().and_then(|scene| scene.day.as_ref());
@@ -135,11 +155,13 @@ impl Figure<'_> {
             is_roomy: self.is_roomy,
             is_centred: self.is_centred,
         };
+        // `anchors` records where each item was drawn, so that pointers can find their targets.
         let mut anchors = cast::draw(&picture, motion, canvas);
         let bottom = anchors.scenes.iter().map(|scene| scene.bottom()).max().unwrap_or(0);
         let mut height = bottom.saturating_sub(area.y);
 
-        // An excerpt or a map has the whole area as its scene.
+        // Draw the excerpts. With an excerpt or a map, a pointer's target may be anywhere in the
+        // area.
         for member in self.cast {
             let excerpt_rows = self.draw_excerpt(member, day, context, area, canvas.buf);
             if excerpt_rows.is_some() || member.map_labels().is_some() {
@@ -155,14 +177,14 @@ impl Figure<'_> {
 
         let wanted_words = picture.scenes.iter().flat_map(|scene| &scene.wanted);
         let omitted = wanted_words.filter(|word| !anchors.drawn_words.contains(word));
-        Shortfall {
+        FigureReport {
             picture: Rect { height: height.min(area.height), ..area },
             height,
             overflows: anchors.overflows,
             has_hidden_message: anchors.has_hidden_message,
             omitted: omitted.cloned().collect(),
             missing: pointed.missing,
-            inks: pointed.inks,
+            pointer_colours: pointed.styles,
         }
     }
 }

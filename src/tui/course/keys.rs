@@ -1,8 +1,23 @@
 //! What the keys do in a lesson.
+//!
+//! `perform` carries out a command, and returns `Request`s for the application. `offers` lists the
+//! keys to show as hints. A *beat* is one page of the lesson, and its *motion* is its animation.
+//!
+//! The last page can lead to a *retry* (more questions, after a failed lesson), to a *task* (an
+//! exercise that follows the lesson), or onward: to the next lesson, or to the next stop of the
+//! 30-minute path, a short route through the course. The first two that apply get a key:
+//!
+//! ```text
+//!                    OPEN (Enter)   Skip
+//! failed, has task   retry          task
+//! failed             retry          onward
+//! passed, has task   task           onward
+//! passed             onward         onward
+//! ```
 
 use super::{LEAD_US, LessonScreen};
 use crate::lessons::short_path::Stop;
-use crate::lessons::{self, Exercise};
+use crate::lessons::{self, Practice};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, Scope};
 use crate::tui::lab::Lab;
@@ -23,23 +38,25 @@ fn switch_to(name: &str) -> Vec<Request> {
 }
 
 fn open_or_explain(start: Result<Start, String>) -> Vec<Request> {
-    vec![start.map_or_else(Request::Say, Request::Open)]
+    vec![start.map_or_else(Request::Notify, Request::Open)]
 }
 
 impl LessonScreen {
     fn save(&self, context: &Context<'_>) -> Vec<Request> {
+        // The user interrupted a simulation, so the player is incomplete and will be discarded.
         if self.player.meter.has_stopped() {
             return Vec::new();
         }
         match (context.options.keep)(&self.name, &self.lesson().progress) {
             Ok(()) => vec![Request::Saved],
-            Err(error) => vec![Request::Say(error), Request::Saved],
+            Err(error) => vec![Request::Notify(error), Request::Saved],
         }
     }
 
     pub(super) fn choose(&mut self, index: usize, context: &Context<'_>) -> Vec<Request> {
         let count_before = self.player.turn().chosen.len();
         self.player.choose(index);
+        // The player ignores a choice that is not available.
         if self.player.turn().chosen.len() == count_before {
             return say("There is no such choice here.");
         }
@@ -48,10 +65,12 @@ impl LessonScreen {
 
     fn show_and_save_answer(&mut self, context: &Context<'_>) -> Vec<Request> {
         self.note_retry_answer();
+        // Skip the lead-in, which is the time to read the sentence before the animation.
         self.begin_motion(LEAD_US);
         self.save(context)
     }
 
+    /// Returns the lesson that follows, unless the 30-minute path decides what does.
     pub(super) fn next_lesson(&self) -> Option<&str> {
         if self.next_stop.is_some() {
             return None;
@@ -67,8 +86,8 @@ impl LessonScreen {
         lessons::task_after(&self.name)
     }
 
-    pub(super) fn offered_practice(&self) -> Option<Exercise> {
-        lessons::exercise_after(&self.name)
+    pub(super) fn offered_practice(&self) -> Option<Practice> {
+        lessons::practice_after(&self.name)
     }
 
     /// Returns the command that opens the task from the last page. A retry comes before the task, so
@@ -150,7 +169,7 @@ impl LessonScreen {
                 "Press the number of a choice. {skip_key} shows the answer{cost}."
             ));
         }
-        if self.failed.is_some() {
+        if self.is_in_retry() {
             self.continue_retry();
             return Vec::new();
         }
@@ -161,7 +180,7 @@ impl LessonScreen {
     }
 
     fn go_back(&mut self) -> Vec<Request> {
-        if self.failed.is_some() {
+        if self.is_in_retry() {
             self.leave_retry();
             return Vec::new();
         }
@@ -181,7 +200,7 @@ impl LessonScreen {
             lab.show_sample(sample);
         }
         let hint = format!("{} returns to the lesson.", context.hints().name(Command::BACK));
-        vec![Request::Run(Box::new(lab)), Request::Say(hint)]
+        vec![Request::Run(Box::new(lab)), Request::Notify(hint)]
     }
 
     fn skip_offer(&self) -> Offer {
@@ -209,6 +228,7 @@ impl LessonScreen {
             _ if self.player.is_over => self.perform_at_end(command, context),
             Command::OPEN => Some(self.go_on(context)),
             REPLAY => {
+                // Replay with only the last third of the lead-in pause.
                 self.begin_motion(LEAD_US * 2 / 3);
                 Some(Vec::new())
             }

@@ -1,4 +1,12 @@
-//! The screen of a lesson of format version 3: one beat, its picture, and the learner's choices.
+//! The screen of a course lesson (file format version 3).
+//!
+//! A lesson is a sequence of *beats*. A beat is one page, with a text, a picture and perhaps
+//! choices. The picture's *cast* lists what it shows, and its *motion* is its animation. The
+//! `Player` holds the learner's position and answers, and this screen adds the state of the
+//! display.
+//!
+//! `page` draws a beat and `end_page` the score, `keys` handles commands, and `retry` asks more
+//! questions after a failed lesson. `check` finds layout problems for a lesson's author.
 
 mod check;
 mod choices;
@@ -34,13 +42,15 @@ use crate::tui::views::view_inputs::Drawn;
 pub(crate) struct LessonScreen {
     pub name: String,
     pub player: Player,
-    /// The failed lesson, while `player` has a question of its retry.
-    failed: Option<Player>,
+    /// The lesson that the learner failed, set aside while `player` holds a question of the retry.
+    failed_lesson: Option<Player>,
     /// For how long the latest motion has played, or `None` once it is over.
     played_us: Option<u64>,
+    /// The index of the choice that is highlighted, but not yet confirmed.
     selected: Option<usize>,
     scroll: usize,
-    /// The on-call case in the cast. It is kept because generating it takes a moment.
+    /// The case from the on-call game whose dashboard the cast shows. It is cached because
+    /// generating it takes a moment.
     on_call_case: Option<OnCallCase>,
     /// The error in the lesson's file, if an edit made it invalid.
     pub file_error: Option<String>,
@@ -60,7 +70,7 @@ impl LessonScreen {
         let mut screen = LessonScreen {
             name,
             player,
-            failed: None,
+            failed_lesson: None,
             played_us: None,
             selected: None,
             scroll: 0,
@@ -72,6 +82,7 @@ impl LessonScreen {
         screen
     }
 
+    /// Switches to an edited version of the lesson, as near to the same beat as possible.
     pub fn revise(&mut self, lesson: Arc<CourseLesson>) {
         if lesson != self.player.lesson {
             self.player.revise(lesson);
@@ -79,13 +90,15 @@ impl LessonScreen {
         }
     }
 
-    /// Carries out `change`, and takes it back if the learner has stopped its runs.
+    /// Carries out `change`, which may run simulations. If the learner interrupts them, the player
+    /// is left incomplete, so this restores it.
     fn unless_stopped(
         &mut self,
         change: impl FnOnce(&mut LessonScreen) -> Option<Vec<Request>>,
     ) -> Option<Vec<Request>> {
         let before = self.player.clone();
         let requests = change(self);
+        // The clone shares its meter with the player, so it sees an interruption during `change`.
         if !before.meter.has_stopped() {
             return requests;
         }
@@ -168,6 +181,7 @@ impl Screen for LessonScreen {
 
     fn play(&mut self, real_us: u64, context: &Context<'_>) {
         let Some(played_us) = self.played_us else { return };
+        // Advance by at most one frame's duration, however long the last redraw took.
         let played_us = played_us + real_us.min(FRAME_US);
         let is_over = context.options.reduced_motion
             || played_us >= motion::end_us(&self.player.turn().frames);
@@ -184,11 +198,12 @@ impl Screen for LessonScreen {
         if self.player.is_over {
             return end_page::draw(self, context, area, buf, drawn);
         }
+        // A beat's page does not scroll, so it reports no hidden rows.
         page::draw(self, context, area, buf, drawn);
         0
     }
 
-    fn aloud(&self) -> String {
+    fn screen_reader_text(&self) -> String {
         if self.player.is_over { end_page::aloud(self) } else { self.beat_aloud() }
     }
 }

@@ -1,10 +1,28 @@
-//! Lays out one beat: its sentence, the picture, and directly beneath that the question, the choices
-//! and the reply.
+//! Lays out one *beat* of a lesson: a page with a statement, a question or a task.
+//!
+//! ```text
+//! header
+//! puzzle         on the lesson's first beat only
+//! introduction
+//! picture
+//! question
+//! choices
+//! reply          the lesson's response to a choice
+//! footer
+//! ```
+//!
+//! The beats of one *step* share a picture. To keep it in place, the page reserves the most rows
+//! that any of those beats needs above and beneath it, and the picture may use the rest.
+//!
+//! A short page has no room for both the question and the reply. Once answered, its question moves
+//! up to the end of the introduction.
+//!
+//! Words of a text can *point* at items in the picture. `inks` holds the colour of each pointer.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::figure::{Figure, Shortfall, rows};
+use super::figure::{Figure, FigureReport, rows};
 use super::{LessonScreen, choices};
 use crate::lessons::course::format::{Beat, Place};
 use crate::lessons::course::markup::{BeatText, Phrase, Piece};
@@ -20,18 +38,22 @@ use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
-/// On a lower page, a question that has been answered moves up to the end of its introduction, and
-/// leaves its rows to the reply.
-const TALL_FROM: u16 = 34;
+/// The height from which an answered question stays beneath the picture.
+const TALL_PAGE_ROWS_MIN: u16 = 34;
 /// From this height of a picture, tables and charts have blank rows.
-const ROOMY_FROM: u16 = 20;
+const ROOMY_PICTURE_ROWS_MIN: u16 = 20;
 /// The fewest rows that are reserved for the text above the picture.
 const INTRO_ROWS_MIN: u16 = 2;
+const HEADER_ROWS: u16 = 1;
+const BLANK_ROWS_ABOVE_PICTURE: u16 = 1;
+const BLANK_ROWS_BENEATH_PICTURE: u16 = 1;
+/// The most rows that `Layout::gap` leaves between the choices and the reply.
+const REPLY_GAP_MAX: u16 = 1;
 
 pub(super) fn title(screen: &LessonScreen) -> String {
     let index = LESSONS[..COURSE].iter().position(|(name, _)| *name == screen.name);
     let number = index.map(|index| format!("{}  ", index + 1)).unwrap_or_default();
-    let suffix = if screen.failed.is_some() { ": retry" } else { "" };
+    let suffix = if screen.is_in_retry() { ": retry" } else { "" };
     format!("{number}{}{suffix}", screen.player.lesson.title)
 }
 
@@ -47,7 +69,8 @@ fn notice(screen: &LessonScreen, context: &Context<'_>) -> Option<String> {
     Some(format!("This lesson has a mistake here: {}.", problem.message))
 }
 
-/// Draws the keys that fit into the last row, or a notice instead. Returns what is left above.
+/// Draws the key hints in the last row, and a notice or a blank row above them. Returns the area
+/// that is left above both.
 pub(super) fn draw_footer(
     screen: &LessonScreen,
     context: &Context<'_>,
@@ -63,7 +86,8 @@ pub(super) fn draw_footer(
     draw_last_rows(&rows, above_keys, canvas)
 }
 
-fn bold(pieces: &[Piece]) -> Vec<Piece> {
+/// Marks every piece as a term, because `rows` draws terms in the bold style of a title.
+fn styled_as_terms(pieces: &[Piece]) -> Vec<Piece> {
     pieces.iter().map(|piece| Piece { is_term: true, ..piece.clone() }).collect()
 }
 
@@ -84,19 +108,22 @@ impl Layout<'_> {
         page::text_width(self.page)
     }
 
+    /// Returns the blank rows after the header, the question and the choices: one or none.
     fn gap(&self) -> u16 {
         page::gap(self.page)
     }
 
+    /// Returns whether an answered question stays beneath the picture, as it always does in a
+    /// retry.
     fn is_tall(&self) -> bool {
-        self.page.height >= TALL_FROM || self.screen.failed.is_some()
+        self.page.height >= TALL_PAGE_ROWS_MIN || self.screen.is_in_retry()
     }
 
     /// Wraps the puzzle, which the lesson opens with.
     fn puzzle(&self) -> Vec<Spans> {
         let lesson = &self.screen.player.lesson;
         let puzzle = lesson.puzzle.as_ref().or(lesson.question.as_ref());
-        // Without its label, it would be read as the caption of the first picture.
+        // Prefix a label, so that the learner does not take the puzzle for the picture's caption.
         let text = puzzle.map(|puzzle| format!("Puzzle: {puzzle}")).unwrap_or_default();
         let mut rows = spans::paragraph(StyleRole::Accent, &text, self.width().into());
         if self.is_tall() && !rows.is_empty() {
@@ -110,12 +137,17 @@ impl Layout<'_> {
     }
 
     fn question(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
-        rows(&bold(pieces), Vec::new(), inks, self.width())
+        rows(&styled_as_terms(pieces), Vec::new(), inks, self.width())
     }
 
     /// Wraps an introduction and its question as one paragraph.
     fn answered(&self, text: &BeatText) -> Vec<Spans> {
-        rows(&[text.intro(), &bold(text.question())].concat(), Vec::new(), &[], self.width())
+        rows(
+            &[text.intro(), &styled_as_terms(text.question())].concat(),
+            Vec::new(),
+            &[],
+            self.width(),
+        )
     }
 
     fn reply(&self, reply: &Phrase, is_right: bool, inks: &[StyleRole]) -> Vec<Spans> {
@@ -134,28 +166,38 @@ impl Layout<'_> {
 
     /// Returns the rows that a beat needs, whatever is chosen.
     fn beat_rows(&self, beat: &Beat, place: Place) -> TextRows {
-        let picture = self.screen.player.turn().picture();
-        let [intro, question] = beat.texts().map(|text| Phrase::of(text, picture));
+        // A text quotes values from a picture. All texts are measured with the latest values,
+        // although `draw` fills in the introduction and the question from before any choice.
+        let latest_picture = self.screen.player.turn().picture();
+        let [intro, question] = beat.texts().map(|text| Phrase::of(text, latest_picture));
         let puzzle_rows = if place == Place::FIRST { self.puzzle().len() } else { 0 };
         let intro_rows = (puzzle_rows + self.intro(&intro.pieces, &[]).len()) as u16;
-        let Some(reply_rows) = self.longest_reply(beat, picture) else {
+        let Some(reply_rows) = self.longest_reply(beat, latest_picture) else {
             return TextRows { above: intro_rows, beneath: 0 };
         };
 
         let question_rows = self.question(&question.pieces, &[]).len() as u16;
-        let choice_rows = 1 + choices::height(beat, self.page.width) + self.gap();
+        let choice_rows = choices::height(beat, self.page.width);
         if self.is_tall() {
-            let beneath = choice_rows + question_rows + 1 + reply_rows;
+            let beneath = BLANK_ROWS_BENEATH_PICTURE
+                + question_rows
+                + self.gap()
+                + choice_rows
+                + REPLY_GAP_MAX
+                + reply_rows;
             return TextRows { above: intro_rows, beneath };
         }
 
-        let answered = self.answered(&BeatText::of(beat, picture));
+        let answered = self.answered(&BeatText::of(beat, latest_picture));
         // The answered question may use the blank row above the picture, so that the picture does
         // not lose a row.
-        let answered_rows = (puzzle_rows + answered.len()).saturating_sub(1) as u16;
+        let answered_rows =
+            (puzzle_rows + answered.len()).saturating_sub(BLANK_ROWS_ABOVE_PICTURE.into()) as u16;
+        // The choices have either the question above them or the reply beneath them.
+        let question_or_reply_rows = question_rows.max(reply_rows);
         TextRows {
             above: intro_rows.max(question_rows).max(answered_rows),
-            beneath: choice_rows + question_rows.max(reply_rows),
+            beneath: BLANK_ROWS_BENEATH_PICTURE + choice_rows + self.gap() + question_or_reply_rows,
         }
     }
 
@@ -207,63 +249,68 @@ fn draw_picture(
     pointing: &Phrase,
     context: &Context<'_>,
     canvas: &mut Canvas<'_>,
-) -> Shortfall {
+) -> FigureReport {
     let figure = Figure {
         frames: &screen.player.turn().frames,
         cast: &screen.player.step().cast,
         dashboard: screen.on_call_case.as_ref().map(|case| &case.dashboard),
         played_us: screen.played_us,
         pointing,
-        is_roomy: canvas.area.height >= ROOMY_FROM,
+        is_roomy: canvas.area.height >= ROOMY_PICTURE_ROWS_MIN,
         is_centred: false,
     };
     figure.draw(context, canvas)
 }
 
+/// Draws the page. Returns the picture's layout and what it could not show, for the lesson checker.
 pub(super) fn draw(
     screen: &LessonScreen,
     context: &Context<'_>,
     area: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
-) -> Shortfall {
+) -> FigureReport {
     let player = &screen.player;
     let page = page::area(area);
     let layout = Layout { screen, page };
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
 
     page::draw_header(&title(screen), screen.dots(), page, &mut canvas);
-    let (_, below_header) = split_top(page, 1 + layout.gap());
+    let (_, below_header) = split_top(page, HEADER_ROWS + layout.gap());
     let body = draw_footer(screen, context, below_header, &mut canvas, drawn);
 
-    let text = BeatText::of(player.beat(), &player.turn().subject);
+    // The introduction and the question describe the picture as it was before any choice.
+    let picture_before_choice = &player.turn().subject;
+    let text = BeatText::of(player.beat(), picture_before_choice);
     let reply = player.reply();
     let reserved = layout.reserved_rows();
-    let (intro_area, below_intro) = split_top(body, reserved.above + 1);
+    let (intro_area, below_intro) = split_top(body, reserved.above + BLANK_ROWS_ABOVE_PICTURE);
 
     // The picture is drawn first, because it decides the colours of the words that point at it.
-    let mut shown = Shortfall::default();
+    let mut shown = FigureReport::default();
     let mut picture_rows = 0;
     if !player.step().cast.is_empty() {
         let height = below_intro.height.saturating_sub(reserved.beneath);
         canvas.area = Rect { height, ..below_intro };
         let pointing = reply.as_ref().map_or(&text.phrase, |reply| &reply.phrase);
         shown = draw_picture(screen, pointing, context, &mut canvas);
-        picture_rows = shown.height.min(canvas.area.height) + 1;
+        picture_rows = shown.height.min(canvas.area.height) + BLANK_ROWS_BENEATH_PICTURE;
     }
     canvas.area = body;
 
     let (_, below_picture) = split_top(below_intro, picture_rows);
-    let choices_area = layout.draw_text(&text, &shown.inks, intro_area, below_picture, &mut canvas);
+    let choices_area =
+        layout.draw_text(&text, &shown.pointer_colours, intro_area, below_picture, &mut canvas);
     let choices = choices::current(screen, page.width);
     drawn.rows.extend(choices.places(choices_area));
     let below_choices = draw_rows(&choices.rows, choices_area, &mut canvas);
 
+    // Show the reply only once the animation is over.
     if let Some(reply) = reply
         && screen.played_us.is_none()
     {
         let (_, reply_area) = split_top(below_choices, layout.gap());
-        let rows = layout.reply(&reply.phrase, reply.is_right, &shown.inks);
+        let rows = layout.reply(&reply.phrase, reply.is_right, &shown.pointer_colours);
         draw_rows(&rows, reply_area, &mut canvas);
     }
     shown

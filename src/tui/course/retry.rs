@@ -1,19 +1,30 @@
-//! Goes between the last page of a failed lesson and the questions of its retry.
+//! Switches between the last page of a failed lesson and the questions of its *retry*.
+//!
+//! A learner who misses the pass mark by some number of answers (the *shortfall*) passes the retry
+//! with that many right answers in a row (the *streak*). Each question is a lesson of one page.
+//! While it is shown, it takes the place of `player`, and the real lesson waits in `failed_lesson`.
 
 use super::LessonScreen;
-use crate::lessons::course::player::Player;
+use crate::lessons::course::player::{Player, StepCount};
 use crate::lessons::course::retry;
 
 impl LessonScreen {
-    /// Returns the lesson itself, also during its retry.
-    pub(super) fn lesson(&self) -> &Player {
-        self.failed.as_ref().unwrap_or(&self.player)
+    pub(super) const fn is_in_retry(&self) -> bool {
+        self.failed_lesson.is_some()
     }
 
-    /// Asks another question. A user's own lesson has no others, and asks the missed ones.
+    /// Returns the lesson itself, also during its retry.
+    pub(super) fn lesson(&self) -> &Player {
+        self.failed_lesson.as_ref().unwrap_or(&self.player)
+    }
+
+    /// Asks a new question. A lesson that a user wrote has no spare questions, so it repeats those
+    /// that the learner missed.
     pub(super) fn begin_retry(&mut self) {
         match retry::next_question(&self.name, &self.player) {
-            Some(question) => self.failed = Some(std::mem::replace(&mut self.player, question)),
+            Some(question) => {
+                self.failed_lesson = Some(std::mem::replace(&mut self.player, question));
+            }
             None => self.player.retry_missed(),
         }
         self.begin_motion(0);
@@ -21,19 +32,22 @@ impl LessonScreen {
 
     /// Counts the answer that has just been given, if its question is one of a retry.
     pub(super) fn note_retry_answer(&mut self) {
-        if let Some(lesson) = &mut self.failed {
+        if let Some(lesson) = &mut self.failed_lesson {
+            // The question is a lesson of its own, which passes if the answer is right.
             lesson.record_retry(self.player.passes());
         }
     }
 
     /// Returns to the last page.
     pub(super) fn leave_retry(&mut self) {
-        if let Some(lesson) = self.failed.take() {
+        if let Some(lesson) = self.failed_lesson.take() {
             self.player = lesson;
             self.begin_motion(0);
         }
     }
 
+    /// Asks the next question after a right answer. After a wrong answer, or once the lesson is
+    /// passed, returns to the last page.
     pub(super) fn continue_retry(&mut self) {
         self.leave_retry();
         if self.player.streak() > 0 && !self.player.passes() {
@@ -41,8 +55,10 @@ impl LessonScreen {
         }
     }
 
+    /// Goes back to the lesson's first page.
     pub(super) fn restart(&mut self) {
-        // Answers that the lesson has just shown must not earn the tick.
+        // The lesson has shown its answers, so repeating them must not earn a pass. If a retry is
+        // available, keep the failed score (`rewind`) rather than begin a new attempt.
         if !self.player.passes() && retry::has_questions(&self.name) {
             self.player.rewind();
         } else {
@@ -51,10 +67,11 @@ impl LessonScreen {
         self.begin_motion(0);
     }
 
-    /// Returns the filled dots of the header, and the number of all. A retry counts right answers.
-    pub(super) fn dots(&self) -> (usize, usize) {
-        match &self.failed {
-            Some(lesson) => (lesson.streak(), lesson.shortfall()),
+    /// Returns how many of the header's progress dots are filled, and their total. They count
+    /// pages, or right answers during a retry.
+    pub(super) fn dots(&self) -> StepCount {
+        match &self.failed_lesson {
+            Some(lesson) => StepCount { reached: lesson.streak(), total: lesson.shortfall() },
             None => self.player.position(),
         }
     }

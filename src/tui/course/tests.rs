@@ -5,7 +5,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Modifier;
 
 use super::check::text_in;
-use super::figure::{Figure, Shortfall};
+use super::figure::{Figure, FigureReport};
 use super::{LEAD_US, LessonScreen, page};
 use crate::lessons::course::markup::{BeatText, Phrase, Piece};
 use crate::lessons::course::player::Player;
@@ -155,7 +155,7 @@ fn the_picture_grows_with_the_screen_and_the_question_is_directly_beneath_it() {
 }
 
 /// Draws a beat at rest, and returns its text without spaces, and what became of its picture.
-fn at_rest(state: &State, player: &Player, (width, height): (u16, u16)) -> (String, Shortfall) {
+fn at_rest(state: &State, player: &Player, (width, height): (u16, u16)) -> (String, FigureReport) {
     let mut screen = LessonScreen::new(lesson(state).name.clone(), player.clone());
     screen.played_us = None;
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
@@ -179,7 +179,7 @@ fn an_answered_question_keeps_its_premise_and_its_picture() {
             for size in [(80, 24), (80, 28), (100, 30), (120, 36)] {
                 let (_, before) = at_rest(&state, open, size);
                 for answered in outcomes {
-                    let place = format!("{name}, beat {}, at {size:?}", open.position().0);
+                    let place = format!("{name}, beat {}, at {size:?}", open.position().reached);
                     let (page, after) = at_rest(&state, answered, size);
                     let reply = answered.reply().expect("it is answered").phrase;
                     for part in [text.intro(), text.question(), &reply.pieces] {

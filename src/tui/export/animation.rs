@@ -1,4 +1,8 @@
-//! Joins frames into an SVG animation that repeats. An element is stored once, however often it shows.
+//! Joins frames into an SVG animation that repeats.
+//!
+//! Each frame is converted to SVG markup, with one element per line. An element is stored once,
+//! however many frames contain it, with the times at which it appears and disappears. Elements with
+//! the same times share a group, whose visibility is animated.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -7,66 +11,95 @@ use ratatui::buffer::Buffer;
 
 use super::svg::{self, ExportPalette};
 
-/// The times at which an element appears and disappears in turn, in microseconds.
+/// The times at which an element appears and disappears in turn, in microseconds. For example, `[0,
+/// 5, 8, 9]` means visible from 0 to 5 and from 8 to 9.
 type Changes = Vec<u64>;
+
+/// The drawing order of an element.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Layer {
+    Background,
+    Text,
+}
 
 #[derive(Default)]
 pub(crate) struct Animation {
-    /// Each element, with whether it is in front of the backgrounds.
-    elements: BTreeMap<(bool, String), Changes>,
-    now: u64,
+    /// When each element is visible, keyed by its layer and its markup.
+    elements: BTreeMap<(Layer, String), Changes>,
+    /// The total duration of the frames so far, in microseconds.
+    duration: u64,
 }
 
 impl Animation {
+    /// Appends a frame that is shown for `micros` microseconds.
     pub fn add(&mut self, frame: &Buffer, palette: &ExportPalette, micros: u64) {
-        let (start, end) = (self.now, self.now + micros);
-        let [mut backgrounds, mut texts] = [String::new(), String::new()];
+        let mut backgrounds = String::new();
+        let mut texts = String::new();
         for (row, cells) in frame.content.chunks(frame.area.width.into()).enumerate() {
             svg::draw_backgrounds(&mut backgrounds, row, cells, palette);
             svg::draw_text_runs(&mut texts, row, cells, palette);
         }
-        for (is_in_front, element) in
-            backgrounds.lines().map(|it| (false, it)).chain(texts.lines().map(|it| (true, it)))
-        {
-            let changes = self.elements.entry((is_in_front, element.to_owned())).or_default();
-            match changes.last_mut() {
-                Some(last) if *last >= start => *last = end,
-                _ => changes.extend([start, end]),
+
+        let start = self.duration;
+        let end = start + micros;
+        for (layer, markup) in [(Layer::Background, backgrounds), (Layer::Text, texts)] {
+            for element in markup.lines() {
+                let changes = self.elements.entry((layer, element.to_owned())).or_default();
+                match changes.last_mut() {
+                    // The element is still visible, so it disappears later.
+                    Some(disappears) if *disappears >= start => *disappears = end,
+                    _ => changes.extend([start, end]),
+                }
             }
         }
-        self.now = end;
+        self.duration = end;
     }
 
+    /// Returns the SVG document, for frames of `size` columns and rows.
     pub fn finish(self, size: (u16, u16), palette: &ExportPalette) -> String {
-        let mut groups = BTreeMap::<_, String>::new();
-        for ((is_in_front, element), changes) in self.elements {
-            groups.entry((is_in_front, changes)).or_default().extend([&element, "\n"]);
+        let mut groups: BTreeMap<(Layer, Changes), String> = BTreeMap::new();
+        for ((layer, element), changes) in self.elements {
+            groups.entry((layer, changes)).or_default().extend([&element, "\n"]);
         }
+
         let mut out = svg::start(size, palette);
         for ((_, changes), elements) in groups {
-            if changes == [0, self.now] {
+            let is_always_visible = changes == [0, self.duration];
+            if is_always_visible {
                 out.push_str(&elements);
-                continue;
-            }
-            // A viewer that cannot animate shows the first frame.
-            let (first, states) = if changes[0] == 0 {
-                (1, ["visible", "hidden"])
             } else {
-                (0, ["hidden", "visible"])
-            };
-            let later = changes[first..].iter().filter(|it| **it < self.now);
-            let mut times = "0".to_owned();
-            times.extend(later.clone().map(|at| format!(";{:.5}", *at as f64 / self.now as f64)));
-            let values: Vec<_> = states.into_iter().cycle().take(later.count() + 1).collect();
-            let _ = writeln!(
-                out,
-                "<g visibility=\"{}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" values=\"{}\" \
-                 keyTimes=\"{times}\" dur=\"{}ms\" repeatCount=\"indefinite\"/>\n{elements}</g>",
-                states[0],
-                values.join(";"),
-                self.now / 1_000
-            );
+                write_animated_group(&mut out, &elements, &changes, self.duration);
+            }
         }
         out + "</svg>\n"
     }
+}
+
+/// Writes a group whose `elements` appear and disappear at the times in `changes`.
+fn write_animated_group(out: &mut String, elements: &str, changes: &[u64], duration: u64) {
+    // `states` is the initial state, followed by the other one. A group that appears at time zero
+    // starts visible, so that first change is dropped.
+    let (states, later_changes) = match changes {
+        [0, later @ ..] => (["visible", "hidden"], later),
+        _ => (["hidden", "visible"], changes),
+    };
+
+    // A viewer that cannot animate uses the initial state, and so shows the first frame.
+    let initial = states[0];
+    let mut values = initial.to_owned();
+    let mut times = "0".to_owned();
+    // Each change flips the state. SVG takes the times as fractions of the duration. A change at
+    // the very end is skipped, because the animation restarts there.
+    for (count, at) in (1..).zip(later_changes.iter().filter(|at| **at < duration)) {
+        let _ = write!(values, ";{}", states[count % 2]);
+        let _ = write!(times, ";{:.5}", *at as f64 / duration as f64);
+    }
+
+    let _ = writeln!(
+        out,
+        "<g visibility=\"{initial}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" \
+         values=\"{values}\" keyTimes=\"{times}\" dur=\"{}ms\" repeatCount=\"indefinite\"/>\n\
+         {elements}</g>",
+        duration / 1_000
+    );
 }

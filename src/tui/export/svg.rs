@@ -2,10 +2,15 @@
 //!
 //! Fonts are not embedded. The SVG names several monospaced fonts and fixes the position and width
 //! of each text run, so that any of them stays on the grid.
+//!
+//! A *frame* is a buffer of terminal cells. Each row is written as rectangles for its backgrounds,
+//! and then its text. A *run* is a sequence of adjacent cells that share one element. Lines, blocks
+//! and arrows are drawn as shapes by `svg_glyphs`.
 
 use std::fmt::Write;
 
 use ratatui::buffer::{Buffer, Cell};
+use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier};
 use unicode_width::UnicodeWidthStr;
 
@@ -63,16 +68,16 @@ impl ExportPalette {
     /// Returns the light or dark palette that suits the theme, with the theme's own default text
     /// and background colours.
     pub fn of(theme: &Theme) -> ExportPalette {
-        let (plain, palette) = (theme.ink(StyleRole::Text), ExportPalette::under(theme));
-        let colour =
-            |colour: Option<Color>, fallback| palette.colour(colour.unwrap_or_default(), fallback);
+        let base = ExportPalette::under(theme);
+        let text = theme.ink(StyleRole::Text);
         ExportPalette {
-            foreground: colour(plain.fg, palette.foreground),
-            background: colour(plain.bg, palette.background),
-            ..palette
+            foreground: base.colour(text.fg.unwrap_or_default(), base.foreground),
+            background: base.colour(text.bg.unwrap_or_default(), base.background),
+            ..base
         }
     }
 
+    /// Resolves a terminal colour to `0xRRGGBB`. The default colour becomes `fallback`.
     fn colour(&self, colour: Color, fallback: u32) -> u32 {
         match colour {
             Color::Reset => fallback,
@@ -99,13 +104,19 @@ impl ExportPalette {
 
     /// Resolves one of xterm's 256 colours: 16 ANSI colours, a 6 × 6 × 6 cube and 24 greys.
     fn indexed(&self, index: u8) -> u32 {
+        // The cube's six levels per channel are 0, 95, 135, 175, 215 and 255.
         let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * u32::from(step) };
         match index {
             0..16 => self.palette[usize::from(index)],
             16..232 => {
                 let cube = index - 16;
-                level(cube / 36) << 16 | level(cube / 6 % 6) << 8 | level(cube % 6)
+                let red = level(cube / 36);
+                let green = level(cube / 6 % 6);
+                let blue = level(cube % 6);
+                (red << 16) | (green << 8) | blue
             }
+            // The greys go from 8 to 238 in steps of 10. The factor copies one to all three
+            // channels.
             232.. => 0x01_0101 * (8 + 10 * u32::from(index - 232)),
         }
     }
@@ -121,33 +132,49 @@ pub(crate) struct CellStyle {
 
 impl CellStyle {
     pub(crate) fn resolve(cell: &Cell, palette: &ExportPalette) -> CellStyle {
-        let foreground = palette.colour(cell.fg, palette.foreground);
-        let background = palette.colour(cell.bg, palette.background);
-        let reversed = cell.modifier.contains(Modifier::REVERSED);
-        let (foreground, background) =
-            if reversed { (background, foreground) } else { (foreground, background) };
+        let mut foreground = palette.colour(cell.fg, palette.foreground);
+        let mut background = palette.colour(cell.bg, palette.background);
+        if cell.modifier.contains(Modifier::REVERSED) {
+            std::mem::swap(&mut foreground, &mut background);
+        }
         CellStyle { foreground, background, modifier: cell.modifier }
     }
 
     /// Returns the style attributes for a `<text>` element.
     fn attributes(self) -> String {
         let mut text = format!(" fill=\"#{:06x}\"", self.foreground);
-        let set = [
+        let attributes = [
             (Modifier::BOLD, " font-weight=\"bold\""),
             (Modifier::ITALIC, " font-style=\"italic\""),
             (Modifier::UNDERLINED, " text-decoration=\"underline\""),
             (Modifier::DIM, " fill-opacity=\"0.62\""),
         ];
-        for (_, attribute) in set.iter().filter(|(modifier, _)| self.modifier.contains(*modifier)) {
-            text.push_str(attribute);
+        for (modifier, attribute) in attributes {
+            if self.modifier.contains(modifier) {
+                text.push_str(attribute);
+            }
         }
         text
     }
 }
 
+/// Renders a frame as an SVG document.
+pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
+    let Rect { width, height, .. } = buffer.area;
+    let mut out = start((width, height), palette);
+    let rows = buffer.content.chunks(usize::from(width).max(1)).take(usize::from(height));
+    for (row, cells) in rows.enumerate() {
+        draw_backgrounds(&mut out, row, cells, palette);
+        draw_text_runs(&mut out, row, cells, palette);
+    }
+    out.push_str("</svg>\n");
+    out
+}
+
 /// Opens a document for a frame of this size, and fills its background.
-pub(super) fn start((columns, lines): (u16, u16), palette: &ExportPalette) -> String {
-    let (width, height) = (usize::from(columns) * CELL_WIDTH, usize::from(lines) * CELL_HEIGHT);
+pub(super) fn start((columns, rows): (u16, u16), palette: &ExportPalette) -> String {
+    let width = usize::from(columns) * CELL_WIDTH;
+    let height = usize::from(rows) * CELL_HEIGHT;
     let mut out = String::new();
     let families = "'DejaVu Sans Mono','JetBrains Mono','Menlo','Consolas',monospace";
     write_line(
@@ -159,21 +186,9 @@ pub(super) fn start((columns, lines): (u16, u16), palette: &ExportPalette) -> St
         ),
     );
     let background = palette.background;
-    let whole =
+    let fill =
         format_args!("<rect width=\"{width}\" height=\"{height}\" fill=\"#{background:06x}\"/>");
-    write_line(&mut out, whole);
-    out
-}
-
-/// Renders a frame as an SVG document.
-pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
-    let (columns, lines) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
-    let mut out = start((buffer.area.width, buffer.area.height), palette);
-    for (k, cells) in buffer.content.chunks(columns.max(1)).take(lines).enumerate() {
-        draw_backgrounds(&mut out, k, cells, palette);
-        draw_text_runs(&mut out, k, cells, palette);
-    }
-    out.push_str("</svg>\n");
+    write_line(&mut out, fill);
     out
 }
 
@@ -181,35 +196,44 @@ fn write_line(out: &mut String, text: std::fmt::Arguments<'_>) {
     writeln!(out, "{text}").expect("writing to a string never fails");
 }
 
-/// Lists the cells of a row that can be seen, each with its width. A wide glyph hides those after it.
-pub(crate) fn glyphs(mut cells: &[Cell]) -> Vec<(&Cell, usize)> {
-    let mut all = Vec::with_capacity(cells.len());
-    while let Some(cell) = cells.first() {
-        let width = cell.symbol().width().clamp(1, cells.len());
-        all.push((cell, width));
-        cells = &cells[width..];
-    }
-    all
+/// A visible cell.
+pub(crate) struct Glyph<'a> {
+    pub cell: &'a Cell,
+    /// The width in columns.
+    pub width: usize,
 }
 
-fn columns(glyphs: &[(&Cell, usize)]) -> usize {
-    glyphs.iter().map(|(_, width)| width).sum()
+/// Lists the visible cells of a row. A wide glyph hides the cell after it.
+pub(crate) fn glyphs(mut cells: &[Cell]) -> Vec<Glyph<'_>> {
+    let mut visible = Vec::with_capacity(cells.len());
+    while let Some(cell) = cells.first() {
+        let width = cell.symbol().width().clamp(1, cells.len());
+        visible.push(Glyph { cell, width });
+        cells = &cells[width..];
+    }
+    visible
+}
+
+/// Returns the total width of some glyphs, in columns.
+fn columns(glyphs: &[Glyph<'_>]) -> usize {
+    glyphs.iter().map(|glyph| glyph.width).sum()
 }
 
 /// Draws a row's non-default backgrounds, merging adjacent cells of the same colour.
 pub(super) fn draw_backgrounds(
     out: &mut String,
-    line_number: usize,
+    row: usize,
     cells: &[Cell],
     palette: &ExportPalette,
 ) {
-    let y = line_number * CELL_HEIGHT;
-    let mut start = 0;
-    let print = |cell: &Cell| CellStyle::resolve(cell, palette).background;
-    for run in glyphs(cells).chunk_by(|a, b| print(a.0) == print(b.0)) {
-        let background = print(run[0].0);
+    let y = row * CELL_HEIGHT;
+    let background_of = |cell: &Cell| CellStyle::resolve(cell, palette).background;
+    let mut x = 0;
+    for run in glyphs(cells).chunk_by(|a, b| background_of(a.cell) == background_of(b.cell)) {
+        let first = run[0].cell;
+        let background = background_of(first);
+        let width = columns(run) * CELL_WIDTH;
         if background != palette.background {
-            let (x, width) = (start * CELL_WIDTH, columns(run) * CELL_WIDTH);
             write_line(
                 out,
                 format_args!(
@@ -218,7 +242,7 @@ pub(super) fn draw_backgrounds(
                 ),
             );
         }
-        start += columns(run);
+        x += width;
     }
 }
 
@@ -226,41 +250,53 @@ pub(super) fn draw_backgrounds(
 /// own elements, because a fallback font may draw them wider.
 pub(super) fn draw_text_runs(
     out: &mut String,
-    line_number: usize,
+    row: usize,
     cells: &[Cell],
     palette: &ExportPalette,
 ) {
-    let y = line_number * CELL_HEIGHT + BASELINE;
-    let mut start = 0;
-    let joins = |a: &Cell, b: &Cell| {
-        let same = a.symbol() == b.symbol();
-        let plain = a.symbol().is_ascii() && b.symbol().is_ascii();
-        CellStyle::resolve(a, palette) == CellStyle::resolve(b, palette) && (plain || same)
-    };
-    for run in glyphs(cells).chunk_by(|a, b| joins(a.0, b.0)) {
-        let (x, style) = (start * CELL_WIDTH, CellStyle::resolve(run[0].0, palette));
-        start += columns(run);
-        let glyph = run[0].0.symbol().chars().next().unwrap_or(' ');
+    let y = row * CELL_HEIGHT;
+    let mut x = 0;
+    for run in glyphs(cells).chunk_by(|a, b| is_same_run(a.cell, b.cell, palette)) {
+        let first = run[0].cell;
+        let style = CellStyle::resolve(first, palette);
+        let glyph = first.symbol().chars().next().unwrap_or(' ');
         if svg_glyphs::is_shape(glyph) {
-            let place = (x, line_number * CELL_HEIGHT);
-            svg_glyphs::draw(out, glyph, place, run.len(), style.foreground);
-            continue;
+            svg_glyphs::draw(out, glyph, (x, y), run.len(), style.foreground);
+        } else {
+            draw_text(out, run, (x, y + BASELINE), style);
         }
-        let end = run.iter().rposition(|it| it.0.symbol() != " ").map_or(0, |last| last + 1);
-        let text: String = run[..end].iter().map(|it| it.0.symbol()).collect();
-        if !text.trim_start().is_empty() {
-            let (attributes, length) = (style.attributes(), columns(&run[..end]) * CELL_WIDTH);
-            let text = escaped(&text);
-            write_line(
-                out,
-                format_args!(
-                    "<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" \
-                     lengthAdjust=\"spacingAndGlyphs\" xml:space=\"preserve\"\
-                     {attributes}>{text}</text>"
-                ),
-            );
-        }
+        x += columns(run) * CELL_WIDTH;
     }
+}
+
+/// Returns whether two adjacent cells can share an element: they have the same style, and are both
+/// ASCII or repeat one glyph, as in a horizontal line.
+fn is_same_run(a: &Cell, b: &Cell, palette: &ExportPalette) -> bool {
+    let are_ascii = a.symbol().is_ascii() && b.symbol().is_ascii();
+    let is_repeated = a.symbol() == b.symbol();
+    (are_ascii || is_repeated) && CellStyle::resolve(a, palette) == CellStyle::resolve(b, palette)
+}
+
+/// Draws a run of glyphs, without its trailing spaces, as one `<text>` element.
+fn draw_text(out: &mut String, run: &[Glyph<'_>], (x, y): (usize, usize), style: CellStyle) {
+    let Some(last) = run.iter().rposition(|glyph| glyph.cell.symbol() != " ") else { return };
+    let trimmed = &run[..=last];
+    let text: String = trimmed.iter().map(|glyph| glyph.cell.symbol()).collect();
+    if text.trim_start().is_empty() {
+        return;
+    }
+
+    let length = columns(trimmed) * CELL_WIDTH;
+    let attributes = style.attributes();
+    let markup = escaped(&text);
+    write_line(
+        out,
+        format_args!(
+            "<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" \
+             lengthAdjust=\"spacingAndGlyphs\" xml:space=\"preserve\"\
+             {attributes}>{markup}</text>"
+        ),
+    );
 }
 
 /// Escapes text for XML. Characters that XML does not allow become `?`.
@@ -283,7 +319,6 @@ pub(super) fn escaped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ratatui::layout::Rect;
     use ratatui::style::Style;
 
     use super::*;

@@ -1,90 +1,45 @@
-//! The list of the course: its lessons, and beside the selected one its question and its exercises.
+//! Draws the course's page of the home screen: a list of the lessons, and the *details* of the
+//! selected one, which are its description and its exercises.
+//!
+//! The details are beside the list, or beneath it on a narrow screen. A wide screen has a column
+//! between them with the question that each lesson answers. Lessons and exercises are identified by
+//! their index in the home screen's `entries`.
+//!
+//! ```text
+//! lessons (41)   questions (41, if wide)   details (36 to 64)
+//! ```
 
 use ratatui::layout::Rect;
 
-use super::entries::{Entry, PATH_LEADS_ON, Page, Target};
+use super::entries::{Entry, Page, SHORT_PATH_INSTRUCTION, Target};
 use super::list::{Line, draw_lines, name_span};
 use super::on_page;
-use crate::lessons::{self, COURSE, EXAM, LESSONS};
+use crate::lessons::{self, COURSE as LESSON_COUNT, EXAM, LESSONS};
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The width of the lessons' column, and the least and the greatest of the one beside it.
 const LESSONS_WIDTH: u16 = 41;
-const DETAILS_WIDTH: (u16, u16) = (36, 64);
-/// The width of a column for the lessons' questions, on a screen that has room for it.
 const QUESTIONS_WIDTH: u16 = 41;
+const DETAILS_WIDTH_MIN: u16 = 36;
+const DETAILS_WIDTH_MAX: u16 = 64;
 /// The rows of the details on a screen that is too narrow for two columns.
 const DETAILS_ROWS: u16 = 10;
 
-fn line(index: usize, entry: &Entry<'_>, is_selected: bool, ink: StyleRole) -> Line {
-    let mark = match entry.status {
-        Some(LessonStatus::Done) => (StyleRole::Contained, "✓"),
-        Some(LessonStatus::Failed) => (StyleRole::Failure, "✗"),
-        Some(LessonStatus::Started) => (StyleRole::Accent, "●"),
-        _ => (StyleRole::Text, ""),
-    };
-    (Some(index), vec![name_span(&entry.name, is_selected, ink), (mark.0, mark.1.to_owned())])
+/// The entries that the page highlights.
+#[derive(Clone, Copy)]
+struct Focus {
+    /// The entry that the user has selected, in the list or among the exercises.
+    selected: usize,
+    /// The entry of the list whose details are shown. If an exercise is selected, this is its
+    /// lesson.
+    lesson: usize,
 }
 
-/// Returns the question and the minutes of one of the course's lessons.
-fn heading(entry: &Entry<'_>) -> Option<(&'static str, u32)> {
-    lessons::heading(LESSONS[entry.lesson?].1)
-}
-
-/// Returns what a wide screen shows beside the entry's name.
-fn subtitle(entry: &Entry<'_>) -> Option<&'static str> {
-    if entry.target == Target::ShortPath {
-        return Some("Lesson 1, the nine classes, Facebook");
-    }
-    heading(entry).map(|(question, _)| question)
-}
-
-/// Lays out what a lesson is about, and its exercises.
-fn details(
-    entries: &[Entry<'_>],
-    (lesson, selected): (usize, usize),
-    shows_question: bool,
-    width: u16,
-) -> Vec<Line> {
-    let text = |ink: StyleRole, text: &str| {
-        let rows = wrapped(text, usize::from(width).saturating_sub(2).max(1)).into_iter();
-        rows.map(move |row| (None, vec![(ink, format!("  {row}"))]))
-    };
-    let (entry, blank) = (&entries[lesson], (None, Spans::new()));
-    let about = match heading(entry) {
-        Some((_, minutes)) if !shows_question => format!("{minutes} minutes"),
-        None if !shows_question && entry.target == Target::ShortPath => PATH_LEADS_ON.to_owned(),
-        _ => entry.about.clone(),
-    };
-    let mut lines: Vec<Line> = text(StyleRole::Text, &about).collect();
-    let has_result = matches!(entry.status, Some(LessonStatus::Done | LessonStatus::Failed));
-    if entry.lesson_name() == Some(EXAM) && has_result {
-        lines.extend(text(StyleRole::Muted, "Keeps your score, and what you missed."));
-    }
-    let exercises = entry.lesson.into_iter().flat_map(|it| on_page(entries, Page::Exercises(it)));
-    let mut last_heading = "";
-    for (index, exercise) in exercises {
-        let heading = if exercise.is_task() { "The lesson's task" } else { "Optional exercises" };
-        if heading != last_heading {
-            lines.push(blank.clone());
-            lines.extend(text(StyleRole::Accent, heading));
-            last_heading = heading;
-        }
-        lines.push(line(index, exercise, index == selected, StyleRole::Text));
-    }
-    if selected != lesson {
-        lines.push(blank);
-        lines.extend(text(StyleRole::Muted, &entries[selected].about));
-    }
-    lines
-}
-
+/// Draws the page. `selected` is the index of a lesson, another entry of the list, or an exercise.
 pub(super) fn draw(
     entries: &[Entry<'_>],
     selected: usize,
@@ -92,47 +47,174 @@ pub(super) fn draw(
     drawn: &mut Drawn,
 ) {
     let lesson = match entries[selected].page {
-        Page::Exercises(of) => entries.iter().position(|it| it.lesson == Some(of)),
+        Page::Exercises(lesson) => entries.iter().position(|entry| entry.lesson == Some(lesson)),
         _ => None,
     };
-    let (area, lesson) = (canvas.area, lesson.unwrap_or(selected));
-    let (mut lines, is_wide) =
-        (Vec::new(), area.width >= LESSONS_WIDTH + QUESTIONS_WIDTH + DETAILS_WIDTH.0);
+    let focus = Focus { selected, lesson: lesson.unwrap_or(selected) };
+
+    if canvas.area.width < LESSONS_WIDTH + DETAILS_WIDTH_MIN {
+        draw_stacked(entries, focus, canvas, drawn);
+    } else {
+        draw_side_by_side(entries, focus, canvas, drawn);
+    }
+}
+
+fn draw_stacked(entries: &[Entry<'_>], focus: Focus, canvas: &mut Canvas<'_>, drawn: &mut Drawn) {
+    let area = canvas.area;
+    let has_question_column = false;
+    let lessons = lesson_lines(entries, focus, has_question_column, area.height);
+    let list_height_max = area.height.saturating_sub(DETAILS_ROWS.min(area.height / 2));
+    let (list_area, below_list) = split_top(area, list_height_max.min(lessons.len() as u16));
+    draw_lines(&lessons, focus.lesson, list_area, canvas, drawn);
+
+    let details = detail_lines(entries, focus, has_question_column, area.width);
+    let (_, details_area) = split_top(below_list, 1);
+    draw_lines(&details, focus.selected, details_area, canvas, drawn);
+}
+
+fn draw_side_by_side(
+    entries: &[Entry<'_>],
+    focus: Focus,
+    canvas: &mut Canvas<'_>,
+    drawn: &mut Drawn,
+) {
+    let area = canvas.area;
+    let has_question_column = area.width >= LESSONS_WIDTH + QUESTIONS_WIDTH + DETAILS_WIDTH_MIN;
+    let list_width = LESSONS_WIDTH + if has_question_column { QUESTIONS_WIDTH } else { 0 };
+    let lessons = lesson_lines(entries, focus, has_question_column, area.height);
+    draw_lines(&lessons, focus.lesson, Rect { width: list_width, ..area }, canvas, drawn);
+
+    let width = (area.width - list_width).min(DETAILS_WIDTH_MAX);
+    let column = Rect { x: area.x + list_width, width, ..area };
+    let details = detail_lines(entries, focus, has_question_column, width);
+
+    // The details begin level with their lesson, or higher if they would not fit below that.
+    // `draw_lines` has just recorded the screen row of each entry in `drawn`.
+    let lesson_row = drawn.rows.iter().find(|(_, index)| *index == focus.lesson);
+    let lesson_offset = lesson_row.map_or(0, |(row, _)| row.y - area.y);
+    let offset_max = area.height.saturating_sub(details.len() as u16);
+    let (_, details_area) = split_top(column, lesson_offset.min(offset_max));
+    draw_lines(&details, focus.selected, details_area, canvas, drawn);
+}
+
+/// Lays out the list: the lessons, and around them other entries such as the exam.
+fn lesson_lines(
+    entries: &[Entry<'_>],
+    focus: Focus,
+    has_question_column: bool,
+    height: u16,
+) -> Vec<Line> {
     // A spaced list has a blank row before each lesson, and one after the last.
-    let is_spaced = usize::from(area.height) > on_page(entries, Page::Course).count() + COURSE;
+    let is_spaced = usize::from(height) > on_page(entries, Page::Course).count() + LESSON_COUNT;
+
+    let mut lines = Vec::new();
     let mut follows_lesson = false;
     for (index, entry) in on_page(entries, Page::Course) {
         let is_lesson = entry.lesson.is_some();
-        if is_lesson != follows_lesson || is_lesson && is_spaced {
-            lines.push((None, Spans::new()));
+        // A blank row separates the lessons from the other entries before and after them.
+        let starts_group = is_lesson != follows_lesson;
+        if starts_group || (is_lesson && is_spaced) {
+            lines.push(Line::default());
         }
         follows_lesson = is_lesson;
-        let ink = if index == lesson { StyleRole::Title } else { StyleRole::Text };
-        let mut row = line(index, entry, index == selected, ink);
-        if is_wide && let Some(question) = subtitle(entry) {
-            let gap = " ".repeat(usize::from(LESSONS_WIDTH).saturating_sub(spans::width(&row.1)));
-            row.1.push((
-                if index == lesson { StyleRole::Text } else { StyleRole::Muted },
-                gap + question,
-            ));
+
+        let has_details = index == focus.lesson;
+        let name_style = if has_details { StyleRole::Title } else { StyleRole::Text };
+        let mut line = entry_line(index, entry, index == focus.selected, name_style);
+        if has_question_column && let Some(subtitle) = subtitle(entry) {
+            let style = if has_details { StyleRole::Text } else { StyleRole::Muted };
+            let gap = usize::from(LESSONS_WIDTH).saturating_sub(spans::width(&line.spans));
+            line.spans.push((style, " ".repeat(gap) + subtitle));
         }
-        lines.push(row);
+        lines.push(line);
     }
-    if area.width < LESSONS_WIDTH + DETAILS_WIDTH.0 {
-        let rows = area.height.saturating_sub(DETAILS_ROWS.min(area.height / 2));
-        let (above, beneath) = split_top(area, rows.min(lines.len() as u16));
-        draw_lines(&lines, lesson, above, canvas, drawn);
-        let details = details(entries, (lesson, selected), true, area.width);
-        return draw_lines(&details, selected, split_top(beneath, 1).1, canvas, drawn);
+    lines
+}
+
+/// Lays out what a lesson is about, and its exercises.
+fn detail_lines(
+    entries: &[Entry<'_>],
+    focus: Focus,
+    has_question_column: bool,
+    width: u16,
+) -> Vec<Line> {
+    let entry = &entries[focus.lesson];
+    let description = if has_question_column {
+        description_without_subtitle(entry)
+    } else {
+        entry.description.clone()
+    };
+    let mut lines = paragraph(StyleRole::Text, &description, width);
+
+    let has_result = matches!(entry.status, Some(LessonStatus::Done | LessonStatus::Failed));
+    if entry.lesson_name() == Some(EXAM) && has_result {
+        lines.extend(paragraph(StyleRole::Muted, "Keeps your score, and what you missed.", width));
     }
-    let left = LESSONS_WIDTH + if is_wide { QUESTIONS_WIDTH } else { 0 };
-    draw_lines(&lines, lesson, Rect { width: left, ..area }, canvas, drawn);
-    let width = (area.width - left).min(DETAILS_WIDTH.1);
-    let details = details(entries, (lesson, selected), !is_wide, width);
-    // The details begin level with their lesson, or as near as they can.
-    let level =
-        drawn.rows.iter().find(|(_, index)| *index == lesson).map_or(0, |it| it.0.y - area.y);
-    let top = level.min(area.height.saturating_sub(details.len() as u16));
-    let beside = split_top(Rect { x: area.x + left, width, ..area }, top).1;
-    draw_lines(&details, selected, beside, canvas, drawn);
+    if let Some(lesson) = entry.lesson {
+        lines.extend(exercise_lines(entries, Page::Exercises(lesson), focus.selected, width));
+    }
+
+    let is_exercise_selected = focus.selected != focus.lesson;
+    if is_exercise_selected {
+        lines.push(Line::default());
+        lines.extend(paragraph(StyleRole::Muted, &entries[focus.selected].description, width));
+    }
+    lines
+}
+
+fn exercise_lines(entries: &[Entry<'_>], page: Page, selected: usize, width: u16) -> Vec<Line> {
+    let mut lines = Vec::new();
+    let mut last_heading = "";
+    for (index, exercise) in on_page(entries, page) {
+        let heading = if exercise.is_task() { "The lesson's task" } else { "Optional exercises" };
+        if heading != last_heading {
+            lines.push(Line::default());
+            lines.extend(paragraph(StyleRole::Accent, heading, width));
+            last_heading = heading;
+        }
+        lines.push(entry_line(index, exercise, index == selected, StyleRole::Text));
+    }
+    lines
+}
+
+/// Returns an entry's name, followed by a mark for the user's progress.
+fn entry_line(index: usize, entry: &Entry<'_>, is_selected: bool, style: StyleRole) -> Line {
+    let (mark_style, mark) = match entry.status {
+        Some(LessonStatus::Done) => (StyleRole::Contained, "✓"),
+        Some(LessonStatus::Failed) => (StyleRole::Failure, "✗"),
+        Some(LessonStatus::Started) => (StyleRole::Accent, "●"),
+        _ => (StyleRole::Text, ""),
+    };
+    let name = name_span(&entry.name, is_selected, style);
+    Line::of_entry(index, vec![name, (mark_style, mark.to_owned())])
+}
+
+/// Wraps text with the same indent as the entries' names.
+fn paragraph(style: StyleRole, text: &str, width: u16) -> Vec<Line> {
+    let rows = wrapped(text, usize::from(width).saturating_sub(2).max(1));
+    rows.into_iter().map(|row| Line::text(style, format!("  {row}"))).collect()
+}
+
+/// Returns what a wide screen shows beside the entry's name.
+fn subtitle(entry: &Entry<'_>) -> Option<&'static str> {
+    if entry.target == Target::ShortPath {
+        return Some("Lesson 1, the nine classes, Facebook");
+    }
+    let (question, _) = question_and_minutes(entry)?;
+    Some(question)
+}
+
+/// Returns the description for a wide screen, which already shows the subtitle beside the name.
+fn description_without_subtitle(entry: &Entry<'_>) -> String {
+    match question_and_minutes(entry) {
+        Some((_, minutes)) => format!("{minutes} minutes"),
+        None if entry.target == Target::ShortPath => SHORT_PATH_INSTRUCTION.to_owned(),
+        None => entry.description.clone(),
+    }
+}
+
+/// Returns the question and the length of the entry's lesson, if it is one of the course.
+fn question_and_minutes(entry: &Entry<'_>) -> Option<(&'static str, u32)> {
+    let (_, source) = LESSONS[entry.lesson?];
+    lessons::heading(source)
 }

@@ -1,4 +1,11 @@
-//! The entries of the home screen and of its lists.
+//! Builds the entries of the home screen: those of its top page, and of the lists that they open.
+//!
+//! The entries of all pages form one list, and each names the `Page` that shows it. A `HomeEntry`
+//! is what the program's front end has listed: a lesson, a scenario or a saved run. It becomes an
+//! `Entry` like the built-in ones. The *short path* is the 30-minute introduction to the course.
+//!
+//! A *brief* is an exercise in which the user designs a system, and a *case* is one in which the
+//! user is on call and diagnoses a failure.
 
 use super::{Choice, all_choices, file_stem};
 use crate::english;
@@ -6,9 +13,10 @@ use crate::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, TASKS, glossary, short_path};
-use crate::narration::lab_experiments::Tour;
-use crate::sim::collections::Sort;
+use crate::lessons::{
+    COURSE as LESSON_COUNT, EXAM, GUIDED_CASE, LESSONS, TASKS, glossary, short_path,
+};
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
 use crate::tui::screen_context::builtin_content::LessonStatus;
@@ -16,17 +24,17 @@ use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntr
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::{design, lessons};
 
-/// The six entries of the top page, and before them the one that resumes what is open.
+/// The number of entries on the top page: Resume, and the six that are always shown.
 pub(super) const TOP_ENTRIES: usize = 7;
 
-pub(super) const PATH_LEADS_ON: &str =
+pub(super) const SHORT_PATH_INSTRUCTION: &str =
     "Enter leads through them, and then into the rest of the course.";
 
 /// A page of the home screen: the top page or one of its lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tui) enum Page {
     Top,
-    /// The entry only keeps the indices of the others stable.
+    /// No page. Resume is here while nothing is open, so that the other entries keep their indices.
     Hidden,
     Course,
     /// The exercises of the lesson with this index, which are shown beside it.
@@ -34,6 +42,7 @@ pub(in crate::tui) enum Page {
     Outages,
     Practice,
     Teach,
+    /// The textbook moments, which are famous runs from the papers.
     Moments,
     Reference,
     Protocols,
@@ -58,7 +67,7 @@ pub(in crate::tui) enum Target<'a> {
     ShortPath,
     GuidedCase,
     OnCall,
-    /// The brief with this index, or the list of briefs.
+    /// The design brief with this index, or the list of briefs.
     Design(Option<usize>),
 }
 
@@ -69,21 +78,30 @@ pub(in crate::tui) struct Entry<'a> {
     pub heading: &'static str,
     pub target: Target<'a>,
     pub name: String,
-    /// What it is about.
-    pub about: String,
+    pub description: String,
     /// The user's progress, if it is a built-in lesson or a brief.
     pub status: Option<LessonStatus>,
     /// Its index in the course, if it is one of its lessons.
     pub lesson: Option<usize>,
 }
 
-impl Entry<'_> {
+impl<'a> Entry<'a> {
+    fn new(page: Page, target: Target<'a>, name: &str, about: &str) -> Entry<'a> {
+        Entry {
+            page,
+            heading: "",
+            target,
+            name: name.to_owned(),
+            description: about.to_owned(),
+            status: None,
+            lesson: None,
+        }
+    }
+
     /// Returns the name of the lesson, exercise or exam that the entry lists, if it lists one.
     pub fn lesson_name(&self) -> Option<&str> {
         match self.target {
-            Target::Choice(Choice::Listed(listed)) if listed.room == EntryKind::Lesson => {
-                Some(&listed.name)
-            }
+            Target::Choice(Choice::Listed(listed)) if listed.is_lesson() => Some(&listed.name),
             _ => None,
         }
     }
@@ -94,76 +112,32 @@ impl Entry<'_> {
     }
 }
 
-fn entry<'a>(page: Page, target: Target<'a>, name: &str, about: &str) -> Entry<'a> {
-    let (name, about) = (name.to_owned(), about.to_owned());
-    Entry { page, heading: "", target, name, about, status: None, lesson: None }
-}
-
-fn status(context: &Context<'_>, name: &str) -> LessonStatus {
-    let mut listed = context.home_entries.iter();
-    let listed = listed.find(|entry| entry.room == EntryKind::Lesson && entry.name == name);
-    listed.map_or(LessonStatus::Open, LessonStatus::from_entry)
-}
-
-/// Lists the user's progress in each lesson of the course.
-pub(super) fn course_progress(context: &Context<'_>) -> impl Iterator<Item = LessonStatus> {
-    LESSONS[..COURSE].iter().map(|(name, _)| status(context, name))
-}
-
-/// Says how many questions are due, if any are.
-pub(super) fn due_review<'a>(context: &Context<'a>) -> Option<&'a str> {
-    let mut lessons = context.home_entries.iter().filter(|it| it.room == EntryKind::Lesson);
-    lessons.find(|it| it.name == builtin_content::REVIEW_ENTRY).map(|it| it.line.as_str())
-}
-
-/// Says where the user is in the course.
-fn course_note(context: &Context<'_>) -> String {
-    if status(context, EXAM) == LessonStatus::Done {
-        return "complete: the exam is passed".to_owned();
+/// Lists the entries of all pages. Entries that can appear or disappear are last, because the
+/// selection is an index into this list, and would otherwise move to another entry.
+pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
+    let mut entries = top(context);
+    entries.extend(outages());
+    entries.extend(practice(context));
+    entries.extend(teach());
+    entries.extend(reference());
+    entries.extend(protocols());
+    entries.extend(glossary_entries());
+    entries.push(short_path_entry(context));
+    entries.extend(listed_entries(context));
+    if context.presenter.is_some() {
+        let about = "Closes the talk and its run.";
+        entries.push(Entry::new(Page::Teach, Target::EndTalk, "End the talk", about));
     }
-    if context.short_path == LessonStatus::Started {
-        return "resume: the 30-minute path".to_owned();
-    }
-    let progress: Vec<LessonStatus> = course_progress(context).collect();
-    match progress.iter().position(|it| it.is_unfinished()) {
-        Some(index) if index > 0 || progress[0] != LessonStatus::Next => {
-            let verb = match progress[index] {
-                LessonStatus::Started => "resume",
-                LessonStatus::Failed => "retry",
-                _ => "next",
-            };
-            let title = builtin::field(LESSONS[index].1, "title").unwrap_or_default();
-            format!("{verb}: {} {title}", index + 1)
-        }
-        _ if progress.iter().any(|it| *it != LessonStatus::Done) => {
-            format!("{COURSE} lessons, or a 30-minute path")
-        }
-        _ => "next: the final exam".to_owned(),
-    }
-}
-
-fn practice_note(context: &Context<'_>) -> String {
-    let (cases, briefs) = (context.practice.cases, context.practice.briefs.len());
-    if cases + briefs == 0 {
-        return "be on call, or design a system".to_owned();
-    }
-    format!("{} played, {} passed", english::count(cases, "case"), english::count(briefs, "brief"))
+    entries
 }
 
 /// Lists the entries of the top page.
 pub(super) fn top<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
-    let resume = match all_choices(context)[0] {
-        choice @ Choice::Return(FIRST_RUN) => {
-            entry(Page::Top, Target::Choice(choice), "Resume", "the lab")
-        }
-        choice @ Choice::Return(name) => entry(Page::Top, Target::Choice(choice), "Resume", name),
-        choice => entry(Page::Hidden, Target::Choice(choice), "", ""),
-    };
-    let list = |page, name, about: &str| entry(Page::Top, Target::Page(page), name, about);
+    let list = |page, name, about: &str| Entry::new(Page::Top, Target::Page(page), name, about);
     let outages = format!("Facebook 2021, and {} more", incidents::INCIDENTS.len() - 1);
     vec![
-        resume,
-        entry(Page::Top, Target::Choice(Choice::FirstRun), "Lab", "a live cluster to break"),
+        resume_entry(context),
+        Entry::new(Page::Top, Target::Choice(Choice::FirstRun), "Lab", "a live cluster to break"),
         list(Page::Course, "Course", &course_note(context)),
         list(Page::Outages, "Real outages", &outages),
         list(Page::Practice, "Practice", &practice_note(context)),
@@ -172,153 +146,256 @@ pub(super) fn top<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     ]
 }
 
-/// Lists the entries of all pages. The selection is an index into this list, so those that come and
-/// go are last.
-pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
-    let mut listed: Vec<Entry<'a>> = context.home_entries.iter().map(listed_entry).collect();
-    listed.order_by_key(|entry| {
-        let is_review = entry.page == Page::Course && entry.status.is_none();
-        let is_optional = matches!(entry.page, Page::Exercises(_)) && !entry.is_task();
-        (entry.page == Page::Files, is_review, is_optional)
+/// Returns the entry that goes back to whatever is open. It is hidden if nothing is.
+fn resume_entry<'a>(context: &Context<'a>) -> Entry<'a> {
+    let first_choice = all_choices(context)[0];
+    let target = Target::Choice(first_choice);
+    match first_choice {
+        Choice::Return(FIRST_RUN) => Entry::new(Page::Top, target, "Resume", "the lab"),
+        Choice::Return(name) => Entry::new(Page::Top, target, "Resume", name),
+        Choice::FirstRun | Choice::Listed(_) => Entry::new(Page::Hidden, target, "", ""),
+    }
+}
+
+/// Says where the user is in the course.
+fn course_note(context: &Context<'_>) -> String {
+    if lesson_status(context, EXAM) == LessonStatus::Done {
+        return "complete: the exam is passed".to_owned();
+    }
+    if context.short_path == LessonStatus::Started {
+        return "resume: the 30-minute path".to_owned();
+    }
+
+    let progress: Vec<LessonStatus> = course_progress(context).collect();
+    // The first lesson has the status `Next` until the user starts it.
+    let has_begun = progress[0] != LessonStatus::Next;
+    if has_begun && let Some(index) = progress.iter().position(|status| status.is_unfinished()) {
+        let verb = match progress[index] {
+            LessonStatus::Started => "resume",
+            LessonStatus::Failed => "retry",
+            _ => "next",
+        };
+        let title = lesson_title(index).unwrap_or_default();
+        return format!("{verb}: {} {title}", index + 1);
+    }
+    if progress.iter().all(|status| *status == LessonStatus::Done) {
+        return "next: the final exam".to_owned();
+    }
+    format!("{LESSON_COUNT} lessons, or a 30-minute path")
+}
+
+fn practice_note(context: &Context<'_>) -> String {
+    let cases = context.practice.cases;
+    let briefs = context.practice.briefs.len();
+    if cases + briefs == 0 {
+        return "be on call, or design a system".to_owned();
+    }
+    format!("{} played, {} passed", english::count(cases, "case"), english::count(briefs, "brief"))
+}
+
+/// Lists the user's progress in each lesson of the course.
+pub(super) fn course_progress(context: &Context<'_>) -> impl Iterator<Item = LessonStatus> {
+    LESSONS[..LESSON_COUNT].iter().map(|(name, _)| lesson_status(context, name))
+}
+
+/// Says how many questions are due for review, if any are.
+pub(super) fn due_review<'a>(context: &Context<'a>) -> Option<&'a str> {
+    let review = find_listed_lesson(context, builtin_content::REVIEW_ENTRY)?;
+    Some(&review.line)
+}
+
+fn lesson_status(context: &Context<'_>, name: &str) -> LessonStatus {
+    find_listed_lesson(context, name).map_or(LessonStatus::NotStarted, LessonStatus::from_entry)
+}
+
+fn find_listed_lesson<'a>(context: &Context<'a>, name: &str) -> Option<&'a HomeEntry> {
+    context.home_entries.iter().find(|listed| listed.is_lesson() && listed.name == name)
+}
+
+/// Returns the title of the lesson, exercise or exam with this index in `LESSONS`.
+fn lesson_title(index: usize) -> Option<&'static str> {
+    let (_, source) = LESSONS[index];
+    builtin::field(source, "title")
+}
+
+fn outages<'a>() -> impl Iterator<Item = Entry<'a>> {
+    incidents::INCIDENTS.iter().filter_map(|(name, source)| {
+        let title = builtin_content::incident_title(name);
+        let summary = builtin::field(source, "summary")?;
+        Some(Entry::new(Page::Outages, Target::Incident(name), &title, summary))
+    })
+}
+
+/// Lists the practice page. Leading spaces in a name nest the entry under the one above it.
+fn practice<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
+    let about = "You are paged. Read the dashboard, probe the nodes, name the failure class and \
+        restore service.";
+    let on_call = Entry::new(Page::Practice, Target::OnCall, "On call", about);
+
+    let about = "A case in which a guide says what to do next. It is not marked.";
+    let mut guided_case = Entry::new(Page::Practice, Target::GuidedCase, "  with a guide", about);
+    if lesson_status(context, GUIDED_CASE) == LessonStatus::Done {
+        guided_case.status = Some(LessonStatus::Done);
+    }
+
+    let about = "Choose a protocol, replicas and mechanisms for one of these briefs. The simulator \
+        then attacks your design.";
+    let all_briefs = Entry::new(Page::Practice, Target::Design(None), "Design", about);
+
+    let mut entries = vec![on_call, guided_case, all_briefs];
+    for (index, brief) in design::all().iter().enumerate() {
+        entries.push(brief_entry(context, index, brief));
+    }
+    entries
+}
+
+fn brief_entry<'a>(
+    context: &Context<'a>,
+    index: usize,
+    brief: &'static design::Brief,
+) -> Entry<'a> {
+    let name = if index == 0 { "  tutorial".to_owned() } else { format!("  brief {index}") };
+    let about = english::capitalised(&brief.title);
+    let is_passed = context.practice.briefs.contains(&&*brief.name);
+    Entry {
+        status: is_passed.then_some(LessonStatus::Done),
+        ..Entry::new(Page::Practice, Target::Design(Some(index)), &name, &about)
+    }
+}
+
+/// Lists the talks, and the textbook moments with the entry that opens their list.
+fn teach<'a>() -> impl Iterator<Item = Entry<'a>> {
+    let talks = TALKS.iter().filter_map(|(name, source)| {
+        let title = builtin::field(source, "title")?;
+        let goal = builtin::field(source, "goal")?;
+        Some(Entry::new(Page::Teach, Target::Talk(name), title, &format!("A talk. {goal}")))
     });
-    let end = entry(Page::Teach, Target::EndTalk, "End the talk", "Closes the talk and its run.");
-    (top(context).into_iter().chain(outages()).chain(practice(context)).chain(teach()))
-        .chain(reference())
-        .chain(glossary_entries())
-        .chain([short_path_entry(context)])
-        .chain(listed)
-        .chain(context.presenter.map(|_| end))
-        .collect()
+
+    let about = format!("{} famous runs from the papers, one message at a time.", MOMENTS.len());
+    let list = Entry::new(Page::Teach, Target::Page(Page::Moments), "Textbook moments", &about);
+    let moments = MOMENTS.iter().filter_map(|(name, source)| {
+        let (title, protocol) = builtin::heading(source)?;
+        Some(Entry::new(Page::Moments, Target::Moment(name), protocol.display_name(), title))
+    });
+    talks.chain([list]).chain(moments)
+}
+
+fn reference<'a>() -> Vec<Entry<'a>> {
+    let screen =
+        |action, name, about| Entry::new(Page::Reference, Target::Action(action), name, about);
+    let list = |page, name, about| Entry::new(Page::Reference, Target::Page(page), name, about);
+    vec![
+        screen(Action::Taxonomy, "Failure classes", "The nine classes, and how to recognise each."),
+        screen(Action::Table, "Tolerance", "Which protocol tolerates which class."),
+        screen(Action::Remedies, "Mechanism effects", "Which mechanism helps against which class."),
+        screen(Action::Lattice, "Lattice", "Which class can simulate which."),
+        list(Page::Glossary, "Glossary", "Each term, with a lesson or a run that shows it."),
+        list(Page::Protocols, "Protocols", "A cluster of each protocol, to break in the lab."),
+        list(Page::Scenarios, "Scenarios", "Prepared runs, in which the faults are scripted."),
+        list(Page::ServiceGraphs, "Service graphs", "Services with pools, retries and caches."),
+        list(Page::Files, "Your files", "Your saved runs, scenarios and lessons."),
+    ]
+}
+
+fn protocols<'a>() -> impl Iterator<Item = Entry<'a>> {
+    builtin::clusters().map(|protocol| {
+        let failure_model = ProtocolExperiments::find(protocol.name)
+            .map(ProtocolExperiments::failure_model)
+            .unwrap_or_default();
+        let about = format!("{}. {failure_model}", english::capitalised(protocol.title));
+        Entry::new(
+            Page::Protocols,
+            Target::Protocol(protocol.name),
+            protocol.display_name(),
+            &about,
+        )
+    })
+}
+
+fn glossary_entries<'a>() -> Vec<Entry<'a>> {
+    let mut entries = Vec::new();
+    for section in glossary::sections() {
+        for term in &section.terms {
+            let example = builtin_content::example_label(&term.see);
+            let about = format!("{} See {example}.", term.definition);
+            let term_index = entries.len();
+            let target = Target::Action(Action::Term(term_index));
+            let entry = Entry::new(Page::Glossary, target, &term.name, &about);
+            entries.push(Entry { heading: &section.title, ..entry });
+        }
+    }
+    entries
 }
 
 fn short_path_entry<'a>(context: &Context<'a>) -> Entry<'a> {
     let name = format!("   {}", short_path::TITLE);
-    let about = format!("Lesson 1, the nine failure classes, and Facebook 2021. {PATH_LEADS_ON}");
+    let about =
+        format!("Lesson 1, the nine failure classes, and Facebook 2021. {SHORT_PATH_INSTRUCTION}");
     let status = Some(context.short_path);
-    Entry { status, ..entry(Page::Course, Target::ShortPath, &name, &about) }
+    Entry { status, ..Entry::new(Page::Course, Target::ShortPath, &name, &about) }
 }
 
+/// Lists the lessons, scenarios and saved runs. The optional exercises, the review and the user's
+/// files come last, in that order.
+fn listed_entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
+    let mut entries: Vec<Entry<'a>> = context.home_entries.iter().map(listed_entry).collect();
+    entries.sort_by_key(|entry| {
+        // The review is the only entry of the course's page that has no progress status.
+        let is_review = entry.page == Page::Course && entry.status.is_none();
+        let is_optional = matches!(entry.page, Page::Exercises(_)) && !entry.is_task();
+        // `false` sorts first, and the first field takes precedence.
+        (entry.page == Page::Files, is_review, is_optional)
+    });
+    entries
+}
+
+/// Assigns a lesson, scenario or saved run to its page.
 fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
-    let (HomeEntry { name, line, .. }, target) = (listed, Target::Choice(Choice::Listed(listed)));
-    let file = |heading| Entry { heading, ..entry(Page::Files, target, file_stem(name), line) };
-    match listed.room {
-        EntryKind::Replay => file("Saved runs"),
+    let HomeEntry { room: kind, name, line: description, .. } = listed;
+    let target = Target::Choice(Choice::Listed(listed));
+    let user_file = |heading| Entry {
+        heading,
+        ..Entry::new(Page::Files, target, file_stem(name), description)
+    };
+    match kind {
+        EntryKind::Replay => user_file("Saved runs"),
         EntryKind::Lesson if name == builtin_content::REVIEW_ENTRY => {
             let about = "One new question on each lesson that is due, mistakes first.";
-            entry(Page::Course, target, &format!("   Review: {line}"), about)
+            Entry::new(Page::Course, target, &format!("   Review: {description}"), about)
         }
-        EntryKind::Lesson => lesson(listed, target).unwrap_or_else(|| file("Your lessons")),
+        EntryKind::Lesson => {
+            builtin_lesson_entry(listed, target).unwrap_or_else(|| user_file("Your lessons"))
+        }
+        // A scenario with no known protocol counts as the user's own. Any other is either a cluster
+        // of one protocol or a graph of services.
         EntryKind::Scenario => match name_lookup::protocol(listed.protocol) {
-            Err(_) => file("Your scenarios"),
+            Err(_) => user_file("Your scenarios"),
             Ok(protocol) if builtin::clusters().any(|known| known.name == protocol.name) => Entry {
                 heading: protocol.display_name(),
-                ..entry(Page::Scenarios, target, name, line)
+                ..Entry::new(Page::Scenarios, target, name, description)
             },
-            Ok(_) => entry(Page::ServiceGraphs, target, name, line),
+            Ok(_) => Entry::new(Page::ServiceGraphs, target, name, description),
         },
     }
 }
 
 /// Returns the entry of a built-in lesson, an exercise or the exam, and `None` for any other.
-fn lesson<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
+fn builtin_lesson_entry<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
     let index = LESSONS.iter().position(|(name, _)| *name == listed.name)?;
-    let title = builtin::field(LESSONS[index].1, "title")?;
-    let (page, name) = match lessons::lesson_with_exercise(&listed.name) {
-        _ if index < COURSE => (Page::Course, format!("{:>2} {title}", index + 1)),
-        Some(lesson) => (Page::Exercises(lesson), title.to_owned()),
-        None => (Page::Course, format!("   {title}")),
+    let title = lesson_title(index)?;
+
+    // `LESSONS` begins with the lessons of the course.
+    let is_in_course = index < LESSON_COUNT;
+    let (page, name) = if is_in_course {
+        (Page::Course, format!("{:>2} {title}", index + 1))
+    } else if let Some(lesson) = lessons::lesson_with_exercise(&listed.name) {
+        (Page::Exercises(lesson), title.to_owned())
+    } else {
+        (Page::Course, format!("   {title}"))
     };
-    let (status, lesson) =
-        (Some(LessonStatus::from_entry(listed)), (index < COURSE).then_some(index));
-    Some(Entry { status, lesson, ..entry(page, target, &name, &listed.line) })
-}
-
-fn outages<'a>() -> impl Iterator<Item = Entry<'a>> {
-    incidents::INCIDENTS.iter().filter_map(|(name, text)| {
-        let (title, about) =
-            (builtin_content::incident_title(name), builtin::field(text, "summary")?);
-        Some(entry(Page::Outages, Target::Incident(name), &title, about))
-    })
-}
-
-fn practice<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
-    let on_call = "You are paged. Read the dashboard, probe the nodes, name the failure class and \
-        restore service.";
-    let design = "Choose a protocol, replicas and mechanisms for one of these briefs. The simulator \
-        then attacks your design.";
-    let brief = |(index, brief): (usize, &'static design::Brief)| {
-        let name = if index == 0 { "  tutorial".to_owned() } else { format!("  brief {index}") };
-        let status = context.practice.briefs.contains(&&*brief.name).then_some(LessonStatus::Done);
-        let target = Target::Design(Some(index));
-        Entry {
-            status,
-            ..entry(Page::Practice, target, &name, &english::capitalised(&brief.title))
-        }
-    };
-    let guided = "A case in which a guide says what to do next. It is not marked.";
-    let guided = Entry {
-        status: Some(status(context, GUIDED_CASE)).filter(|status| *status == LessonStatus::Done),
-        ..entry(Page::Practice, Target::GuidedCase, "  with a guide", guided)
-    };
-    let first = [
-        entry(Page::Practice, Target::OnCall, "On call", on_call),
-        guided,
-        entry(Page::Practice, Target::Design(None), "Design", design),
-    ];
-    first.into_iter().chain(design::all().iter().enumerate().map(brief)).collect()
-}
-
-fn teach<'a>() -> impl Iterator<Item = Entry<'a>> {
-    let talks = TALKS.iter().filter_map(|(name, text)| {
-        let [title, goal] = ["title", "goal"].map(|field| builtin::field(text, field));
-        Some(entry(Page::Teach, Target::Talk(name), title?, &format!("A talk. {}", goal?)))
-    });
-    let about = format!("{} famous runs from the papers, one message at a time.", MOMENTS.len());
-    let list = entry(Page::Teach, Target::Page(Page::Moments), "Textbook moments", &about);
-    let moments = MOMENTS.iter().filter_map(|(name, text)| {
-        let (title, protocol) = builtin::heading(text)?;
-        Some(entry(Page::Moments, Target::Moment(name), protocol.display_name(), title))
-    });
-    talks.chain([list]).chain(moments)
-}
-
-fn reference<'a>() -> impl Iterator<Item = Entry<'a>> {
-    let (board, list) = (Target::Action, Target::Page);
-    let items = [
-        (
-            board(Action::Taxonomy),
-            "Failure classes",
-            "The nine classes, and how to recognise each.",
-        ),
-        (board(Action::Table), "Tolerance", "Which protocol tolerates which class."),
-        (
-            board(Action::Remedies),
-            "Mechanism effects",
-            "Which mechanism helps against which class.",
-        ),
-        (board(Action::Lattice), "Lattice", "Which class can simulate which."),
-        (list(Page::Glossary), "Glossary", "Each term, with a lesson or a run that shows it."),
-        (list(Page::Protocols), "Protocols", "A cluster of each protocol, to break in the lab."),
-        (list(Page::Scenarios), "Scenarios", "Prepared runs, in which the faults are scripted."),
-        (list(Page::ServiceGraphs), "Service graphs", "Services with pools, retries and caches."),
-        (list(Page::Files), "Your files", "Your saved runs, scenarios and lessons."),
-    ];
-    let protocols = builtin::clusters().map(|it| {
-        let model = Tour::find(it.name).map(Tour::failure_model).unwrap_or_default();
-        let about = format!("{}. {model}", english::capitalised(it.title));
-        entry(Page::Protocols, Target::Protocol(it.name), it.display_name(), &about)
-    });
-    let items = items.map(|(target, name, about)| entry(Page::Reference, target, name, about));
-    items.into_iter().chain(protocols)
-}
-
-fn glossary_entries<'a>() -> impl Iterator<Item = Entry<'a>> {
-    let sections = glossary::sections().iter();
-    let terms = sections.flat_map(|section| section.terms.iter().map(move |term| (section, term)));
-    terms.enumerate().map(|(index, (section, term))| {
-        let example = builtin_content::example_label(&term.see);
-        let about = format!("{} See {example}.", term.definition);
-        let target = Target::Action(Action::Term(index));
-        Entry { heading: &section.title, ..entry(Page::Glossary, target, &term.name, &about) }
+    Some(Entry {
+        status: Some(LessonStatus::from_entry(listed)),
+        lesson: is_in_course.then_some(index),
+        ..Entry::new(page, target, &name, &listed.line)
     })
 }

@@ -1,6 +1,9 @@
 //! The home screen: six entries beside a running cluster, and the lists that they open.
 //!
 //! All pages share one list of `entries`. The page that is shown is that of the selected entry.
+//!
+//! `front` draws the top page with its running cluster (`showcase`), `course` draws the list of
+//! lessons, and `list` draws every other list. `places` offers the entries to the search.
 
 mod course;
 pub(super) mod entries;
@@ -29,10 +32,12 @@ use crate::tui::screen_context::screen::Offer;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
-/// A larger screen centres a page of this size.
-const SIZE: (u16, u16) = (136, 42);
+/// The largest size of a page. A larger screen centres it.
+const WIDTH_MAX: u16 = 136;
+const HEIGHT_MAX: u16 = 42;
 
 /// The state of the home screen.
 #[derive(Clone, Debug, Default)]
@@ -60,15 +65,20 @@ pub(super) fn file_stem(name: &str) -> &str {
     Path::new(name).file_stem().and_then(|stem| stem.to_str()).unwrap_or(name)
 }
 
-/// Lists the runs and lessons that can be chosen.
+/// Lists the runs and lessons that can be chosen. Whatever is open comes first.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
-    let run = context.lab.map(|lab| match lab.exercise() {
-        Some(lesson) => lesson.page.title.as_str(),
+    let open_run = context.lab.map(|lab| match lab.exercise() {
+        Some(exercise) => exercise.page.title.as_str(),
         None => lab.name.as_str(),
     });
-    let open = run.or(context.stacked).map(Choice::Return);
-    let listed = context.home_entries.iter().map(Choice::Listed);
-    open.into_iter().chain([Choice::FirstRun]).chain(listed).collect()
+
+    let mut choices = Vec::new();
+    if let Some(name) = open_run.or(context.stacked_screen_name) {
+        choices.push(Choice::Return(name));
+    }
+    choices.push(Choice::FirstRun);
+    choices.extend(context.home_entries.iter().map(Choice::Listed));
+    choices
 }
 
 impl Home {
@@ -78,16 +88,22 @@ impl Home {
     }
 }
 
-/// Returns the index of the selected entry, or of the first if that entry no longer exists.
+/// Returns the index of the selected entry, or of the first visible one if that no longer exists.
 pub(super) fn selected(home: &Home, entries: &[Entry<'_>]) -> usize {
-    let exists = |index: &usize| entries.get(*index).is_some_and(|it| it.page != Page::Hidden);
-    [home.selected, 0].into_iter().find(exists).unwrap_or(1)
+    let exists = |index: usize| entries.get(index).is_some_and(|entry| entry.page != Page::Hidden);
+    if exists(home.selected) {
+        home.selected
+    } else if exists(front::RESUME) {
+        front::RESUME
+    } else {
+        front::LAB
+    }
 }
 
 /// Returns the selected entry's name and description.
 pub(super) fn selected_description(home: &Home, context: &Context<'_>) -> String {
     let entries = entries(context);
-    let Entry { name, about, .. } = &entries[selected(home, &entries)];
+    let Entry { name, description: about, .. } = &entries[selected(home, &entries)];
     format!("{}: {about}", name.trim())
 }
 
@@ -103,6 +119,7 @@ pub(super) fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
     offers
 }
 
+/// Lists the keys that the help shows for the home screen.
 pub(super) fn help_offers() -> Vec<Offer> {
     vec![
         Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
@@ -119,45 +136,54 @@ pub(super) fn help_offers() -> Vec<Offer> {
 /// Returns the index of the entry that opens the current list, or `None` on the top page.
 pub(super) fn parent(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
     match entries[selected(home, entries)].page {
-        Page::Exercises(lesson) => entries.iter().position(|it| it.lesson == Some(lesson)),
+        Page::Exercises(lesson) => entries.iter().position(|entry| entry.lesson == Some(lesson)),
         page => entries.iter().position(|entry| entry.target == Target::Page(page)),
     }
 }
 
 /// Returns the entry to select when a list opens: where the user left off, or else its first.
-pub(super) fn first_of(page: Page, entries: &[Entry<'_>]) -> Option<usize> {
-    let find = |wanted: &dyn Fn(&Entry<'_>) -> bool| {
-        entries.iter().position(|entry| entry.page == page && wanted(entry))
-    };
-    let is_exam = |entry: &Entry<'_>| entry.lesson_name() == Some(EXAM);
-    let is_result = |entry: &Entry<'_>| is_exam(entry) && entry.status == Some(LessonStatus::Done);
-    let is_next = |entry: &Entry<'_>| entry.status.is_some_and(LessonStatus::is_unfinished);
-    find(&is_result)
-        .or_else(|| find(&is_next))
-        .or_else(|| find(&is_exam))
-        .or_else(|| find(&|_| true))
+pub(super) fn initial_selection(page: Page, entries: &[Entry<'_>]) -> Option<usize> {
+    let (index, _) = on_page(entries, page).min_by_key(|(_, entry)| selection_rank(entry))?;
+    Some(index)
+}
+
+/// Ranks an entry as the one to select when its list opens. The lowest rank wins.
+fn selection_rank(entry: &Entry<'_>) -> u8 {
+    let is_exam = entry.lesson_name() == Some(EXAM);
+    match entry.status {
+        // A passed exam means that the course is complete, so it outranks any unfinished lesson.
+        Some(LessonStatus::Done) if is_exam => 0,
+        Some(status) if status.is_unfinished() => 1,
+        // With no lesson unfinished, the exam is next.
+        _ if is_exam => 2,
+        _ => 3,
+    }
 }
 
 /// Returns the index of the selected lesson's first exercise, if it has any.
 pub(super) fn exercises(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
-    first_of(Page::Exercises(entries[selected(home, entries)].lesson?), entries)
+    let lesson = entries[selected(home, entries)].lesson?;
+    initial_selection(Page::Exercises(lesson), entries)
 }
 
-/// Returns the entry `by` rows below the selected one, or above it if `by` is negative.
-pub(super) fn neighbour(home: &Home, entries: &[Entry<'_>], by: isize) -> usize {
-    let here = selected(home, entries);
-    let peers: Vec<usize> = on_page(entries, entries[here].page).map(|(index, _)| index).collect();
-    let place = peers.iter().position(|index| *index == here).unwrap_or(0);
-    peers[place.saturating_add_signed(by).min(peers.len() - 1)]
+/// Returns the entry `offset` rows below the selected one, or above it if `offset` is negative.
+pub(super) fn neighbour(home: &Home, entries: &[Entry<'_>], offset: isize) -> usize {
+    let selected = selected(home, entries);
+    let page = entries[selected].page;
+    let indices: Vec<usize> = on_page(entries, page).map(|(index, _)| index).collect();
+    let row = indices.iter().position(|index| *index == selected).unwrap_or(0);
+    indices[row.saturating_add_signed(offset).min(indices.len() - 1)]
 }
 
+/// Lists the entries of one page, each with its index in `entries`.
 fn on_page<'e, 'a>(
     entries: &'e [Entry<'a>],
     page: Page,
-) -> impl Iterator<Item = (usize, &'e Entry<'a>)> + Clone {
+) -> impl Iterator<Item = (usize, &'e Entry<'a>)> {
     entries.iter().enumerate().filter(move |(_, entry)| entry.page == page)
 }
 
+/// Draws the page that contains the selected entry.
 pub(super) fn draw(
     home: &Home,
     showcase: Option<&Showcase>,
@@ -166,29 +192,45 @@ pub(super) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let width = Constraint::Length(screen.width.saturating_sub(2).min(SIZE.0));
-    let area = screen.centered(width, Constraint::Length(screen.height.min(SIZE.1)));
+    let width = Constraint::Length(screen.width.saturating_sub(2).min(WIDTH_MAX));
+    let height = Constraint::Length(screen.height.min(HEIGHT_MAX));
+    let area = screen.centered(width, height);
     let canvas = &mut Canvas { buf, theme: context.theme, area };
-    // The cluster moves, so its page does without the entries of the lists.
+
+    // The top page is redrawn whenever its cluster moves, so it builds only its own entries.
     let entries = if home.is_in_list() { entries(context) } else { entries::top(context) };
     let selected = selected(home, &entries);
     let page = match entries[selected].page {
-        Page::Top => return front::draw((&entries, selected), showcase, context, canvas, drawn),
+        Page::Top => return front::draw(&entries, selected, showcase, context, canvas, drawn),
+        // A lesson's exercises are shown on the course's page.
         Page::Exercises(_) => Page::Course,
         page => page,
     };
-    let opener = |page| entries.iter().find(|entry| entry.target == Target::Page(page));
-    let mut path = Vec::new();
-    for entry in std::iter::successors(opener(page), |entry| opener(entry.page)) {
-        let ink = if path.is_empty() { StyleRole::Title } else { StyleRole::Muted };
-        path.splice(0..0, [(StyleRole::Muted, " › ".to_owned()), (ink, entry.name.clone())]);
-    }
-    path.insert(0, (StyleRole::Muted, "faultlab".to_owned()));
-    canvas.line(split_top(area, 1).0, &path);
-    canvas.area = split_top(split_bottom(area, 1).0, 2).1;
+
+    let (header, _) = split_top(area, 1);
+    canvas.line(header, &breadcrumbs(page, &entries));
+
+    let (above_footer, _) = split_bottom(area, 1);
+    let (_, body) = split_top(above_footer, 2);
+    canvas.area = body;
     if page == Page::Course {
         course::draw(&entries, selected, canvas, drawn);
     } else {
         list::draw(&entries, selected, canvas, drawn);
     }
+}
+
+/// Returns the path from the top page to a list, such as `faultlab › Reference › Glossary`.
+fn breadcrumbs(mut page: Page, entries: &[Entry<'_>]) -> Spans {
+    // Walk up from the list, and reverse the path at the end.
+    let mut path = Spans::new();
+    while let Some(parent) = entries.iter().find(|entry| entry.target == Target::Page(page)) {
+        let style = if path.is_empty() { StyleRole::Title } else { StyleRole::Muted };
+        path.push((style, parent.name.clone()));
+        path.push((StyleRole::Muted, " › ".to_owned()));
+        page = parent.page;
+    }
+    path.push((StyleRole::Muted, "faultlab".to_owned()));
+    path.reverse();
+    path
 }

@@ -4,12 +4,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lab::{Names, Session, read_scenario};
+use crate::sim::Span;
 use crate::tui::lab::Lab;
 use crate::tui::overview::cluster;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::screen_context::{Context, with_run_view};
 
-/// It has no clients, so that the eye can follow each heartbeat.
+/// The scenario has no clients, so that the eye can follow each heartbeat.
 const SCENARIO: &str = r#"Scenario(
     title: "Three Raft nodes",
     protocol: Raft(election_timeout: "150ms..300ms", heartbeat: "50ms"),
@@ -19,15 +20,17 @@ const SCENARIO: &str = r#"Scenario(
 )"#;
 /// The simulated time plays this many times slower than real time.
 const SLOWDOWN: u64 = 50;
-/// It stops this long after the user last moved, so that an idle terminal uses no CPU.
+/// The cluster stops this long after the user's last input, so that an idle terminal uses no CPU.
 const AWAKE_US: u64 = 120_000_000;
 
-/// A tick counts as at least this long, so that a program which ticks until nothing is busy ends.
+/// Each call of `play` counts as at least this much real time. Otherwise a caller that keeps
+/// calling it with no elapsed time until the cluster stops would never finish.
 const TICK_US_MIN: u64 = 10_000;
 
 #[derive(Debug)]
 pub(crate) struct Showcase {
     lab: Box<Lab>,
+    /// The real time that is left until the cluster stops.
     awake_us: u64,
 }
 
@@ -37,7 +40,15 @@ impl Showcase {
         let scenario = read_scenario("home", SCENARIO).expect("the scenario is valid");
         let mut lab = Box::new(Lab::new(Session::new(scenario, 1), String::new()));
         lab.skip_first_second();
-        while lab.pace.within(SLOWDOWN * 1_000).0 > 1_000 && lab.pace.slower() {}
+
+        // Playback has a fixed set of speeds. Step down through them until `SLOWDOWN` ms of real
+        // time simulate at most 1 ms. `within` converts real microseconds to simulated ones.
+        while lab.pace.within(SLOWDOWN * 1_000) > Span(1_000) {
+            let has_slowed = lab.pace.slower();
+            if !has_slowed {
+                break;
+            }
+        }
         Showcase { lab, awake_us: AWAKE_US }
     }
 
@@ -45,18 +56,24 @@ impl Showcase {
         self.lab.running
     }
 
+    /// Lets the cluster run for another `AWAKE_US`.
     pub fn wake(&mut self) {
-        (self.awake_us, self.lab.running) = (AWAKE_US, !self.lab.is_over());
+        self.awake_us = AWAKE_US;
+        self.lab.running = !self.lab.is_over();
     }
 
+    /// Advances the run by `real_us` of real time, or until `out_of_time` says that a frame is due.
     pub fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.lab.tick(real_us, out_of_time);
         self.awake_us = self.awake_us.saturating_sub(real_us.max(TICK_US_MIN));
-        self.lab.running &= self.awake_us > 0;
+        if self.awake_us == 0 {
+            self.lab.running = false;
+        }
     }
 
     pub(super) fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer) {
-        // The theme has the names of the open run, which may be a service graph.
+        // Reset the node names to `n1`, `n2` and so on. The theme holds those of the user's open
+        // run, which may be service names such as `db`.
         let theme = &context.theme.clone().with_names(Names::default());
         with_run_view(&Context { theme, ..*context }, &self.lab, |run, options| {
             cluster::draw_roles(&RunSummary::read(&run), options, area, buf);

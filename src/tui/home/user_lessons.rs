@@ -20,16 +20,16 @@ pub struct UserLesson {
 }
 
 impl UserLesson {
-    fn read(file: OwnLesson, before: Option<Lesson>) -> UserLesson {
-        let read = match &file.text {
+    /// Parses a file. If that fails, the lesson stays at its `last_valid` version.
+    fn read(file: OwnLesson, last_valid: Option<Lesson>) -> UserLesson {
+        let parsed = match &file.text {
             Ok(text) => read_lesson(&file.name, text).map_err(|report| in_a_line(&report)),
-            Err(why) => Err(why.clone()),
+            Err(read_error) => Err(read_error.clone()),
         };
-        let (lesson, wrong) = match read {
-            Ok(lesson) => (Some(lesson), None),
-            Err(wrong) => (before, Some(wrong)),
-        };
-        UserLesson { file, lesson, wrong }
+        match parsed {
+            Ok(lesson) => UserLesson { file, lesson: Some(lesson), wrong: None },
+            Err(error) => UserLesson { file, lesson: last_valid, wrong: Some(error) },
+        }
     }
 
     /// Returns the name used to open the lesson and to save its progress.
@@ -37,6 +37,7 @@ impl UserLesson {
         &self.file.name
     }
 
+    /// Returns the lesson's entry, which shows the file's error or else the lesson's title.
     pub(crate) fn home_entry(&self) -> HomeEntry {
         let title = self.lesson.as_ref().map(|lesson| lesson.title.clone());
         let line = self.wrong.clone().or(title).unwrap_or_default();
@@ -50,19 +51,24 @@ pub fn in_a_line(report: &Report) -> String {
     format!("line {line}, column {column}: {message}; expected {expected}")
 }
 
-/// Updates `own` to match `files`, and returns whether anything changed.
-pub(crate) fn update(own: &mut Vec<UserLesson>, files: Vec<OwnLesson>) -> bool {
-    if files.iter().eq(own.iter().map(|own| &own.file)) {
+/// Updates `lessons` to match `files`, and returns whether anything changed.
+pub(crate) fn update(lessons: &mut Vec<UserLesson>, files: Vec<OwnLesson>) -> bool {
+    if files.iter().eq(lessons.iter().map(|lesson| &lesson.file)) {
         return false;
     }
-    let mut before = std::mem::take(own);
-    let again = |file: OwnLesson| {
-        let known = before.iter().position(|own| own.name() == file.name);
-        match known.map(|place| before.swap_remove(place)) {
-            Some(known) if known.file == file => known,
-            known => UserLesson::read(file, known.and_then(|known| known.lesson)),
+
+    let mut old_lessons = std::mem::take(lessons);
+    for file in files {
+        let Some(index) = old_lessons.iter().position(|old| old.name() == file.name) else {
+            lessons.push(UserLesson::read(file, None));
+            continue;
+        };
+        let old = old_lessons.swap_remove(index);
+        if old.file == file {
+            lessons.push(old);
+        } else {
+            lessons.push(UserLesson::read(file, old.lesson));
         }
-    };
-    *own = files.into_iter().map(again).collect();
+    }
     true
 }

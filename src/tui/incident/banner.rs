@@ -1,4 +1,20 @@
 //! The top of the incident view: title, clock, headline and status indicators.
+//!
+//! The *headline* is the system's overall status, and an *indicator* is the status of one aspect of
+//! it. Beneath the header row, the banner takes the first of these layouts that fits:
+//!
+//! ```text
+//! 1. HEADLINE   indicator   CLOCK     headline and clock in block letters
+//!               indicator
+//!
+//! 2. HEADLINE               CLOCK     the same, with the indicators beneath
+//!    indicator   indicator
+//!
+//! 3. HEADLINE   indicator   indicator     plain text
+//! ```
+//!
+//! A *what-if* is a run with changes. Its indicators are listed beside those of the *baseline*, the
+//! unchanged run, so it never uses layout 1.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -18,6 +34,7 @@ const GAP: u16 = 3;
 /// The largest block letters are used only if this many rows are spare.
 const ROWS_FOR_HUGE_LETTERS: u16 = 24;
 
+/// Draws the top row: the title and a note on the left, and the speed and the time on the right.
 pub(super) fn draw_header(
     view: &View<'_>,
     speed: &str,
@@ -29,12 +46,14 @@ pub(super) fn draw_header(
     let clock = format!("{} UTC", incident.clock.label_at(view.measurements.current_sample()));
     let room = usize::from(area.width).saturating_sub(clock.width() + 2);
 
-    // The shortest note always fits, at the expense of the speed and then of the title.
+    // Reserve room for the shortest note. If the row is too narrow, drop the speed first, and then
+    // clip the title.
     let title_room = room.saturating_sub("  simulated  ".len());
     let title = clip(&incident.title, title_room).into_owned();
     let mut left = Row::new(theme).say(StyleRole::Title, title);
     let speed = if left.width() + speed.width() <= title_room { speed } else { "" };
     let notes = ["all values are simulated", "simulated values", "simulated"];
+    // The note is preceded by two blanks, and the speed is followed by two.
     let fits = |note: &&str| left.width() + note.width() + speed.width() + 4 <= room;
     if let Some(note) = notes.into_iter().find(fits) {
         left.add(StyleRole::Muted, format!("  {note}"));
@@ -62,6 +81,7 @@ pub(super) struct Banner<'a> {
 impl<'a> Banner<'a> {
     /// Lays out the banner. `spare_rows` is the number of rows that block letters may take.
     pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare_rows: u16) -> Banner<'a> {
+        // The status could give away the answer to a talk's question, so only name the what-if.
         if view.hides_status {
             let mut rows = Vec::new();
             if let Some(baseline) = &view.baseline {
@@ -100,7 +120,8 @@ impl<'a> Banner<'a> {
         Banner { headline: Vec::new(), clock: Vec::new(), indicators, indicator_column: None }
     }
 
-    /// Leaves out the indicators, unless there are no block letters to show instead.
+    /// Leaves out the indicators. A plain-text headline is part of their first row, so that row
+    /// stays.
     pub fn without_indicators(mut self, view: &View<'_>) -> Banner<'a> {
         let first_row_has_headline = self.headline.is_empty() && view.baseline.is_none();
         if first_row_has_headline {
@@ -145,6 +166,7 @@ fn largest_size(run: &IncidentRun, width: u16, spare_rows: u16) -> Option<Size> 
 
 /// Returns the width of the headline and the clock in block letters, with the gap between them.
 fn letters_width(run: &IncidentRun, size: Size) -> u16 {
+    // Measure `hh:mm:ss` or `hh:mm` with a digit in place of each colon, which the font lacks.
     let digits = if run.incident.clock.has_seconds() { "00000000" } else { "00000" };
     headline_width(run, size) + big_text::width(digits, size) + GAP
 }
@@ -168,7 +190,7 @@ fn label_width(incident: &Incident) -> usize {
 /// Width reserved for an indicator's status and the time it began, such as `PARTLY since 21:20`,
 /// with the gap before it.
 fn state_columns(view: &View<'_>) -> usize {
-    15 + view.incident.time_width()
+    "PARTLY since ".len() + view.incident.time_width() + 2
 }
 
 /// Renders a time such as `15:39` in block letters. The font has no colon, so this function

@@ -1,5 +1,19 @@
 //! The chart of an incident: one curve over time for each status indicator, with markers for the
 //! values that the sources document.
+//!
+//! An indicator is one aspect of the system's health, measured as a fraction at each sample of the
+//! run. For a what-if (a run with changes), each indicator also has a curve for the unchanged
+//! baseline.
+//!
+//! ```text
+//! REQUESTS THAT SUCCEED ──── ● published     heading
+//! name    100%┤▇▇▇▇      ●▇▇                 one curve
+//!           0%┤████▁▁●▁▁▄███·······
+//!              15:30       ▲ now             time axis
+//! ```
+//!
+//! The time axis is uneven: long intervals between steps (the events of the timeline) are
+//! compressed.
 
 use std::ops::Range;
 
@@ -18,15 +32,15 @@ const SCALE_WIDTH: u16 = 8;
 /// The fewest columns in which a curve is drawn.
 const CURVE_WIDTH_MIN: u16 = 12;
 
-/// A wait between two steps is compressed on the time axis if it has more samples than this.
-const WAIT_SAMPLES: f64 = 12.0;
+/// An interval between two steps is compressed on the time axis if it has more samples than this.
+const UNCOMPRESSED_SAMPLES_MAX: f64 = 12.0;
 
 /// What the chart draws.
 pub(super) struct Curves<'a> {
     measurements: &'a IncidentRun,
     /// The real incident, if the measurements are those of a what-if.
     baseline: Option<&'a IncidentRun>,
-    /// The samples around which the time axis is stretched.
+    /// The samples at which steps occur, in order.
     stops: &'a [usize],
 }
 
@@ -118,6 +132,7 @@ pub(super) fn draw(curves: &Curves<'_>, theme: &Theme, area: Rect, buf: &mut Buf
         heading(curves, &all_series, theme, area.width).draw(take_rows(&mut free, 1), buf);
     }
 
+    // The curves share the rows that are left, except one for the time axis.
     let series_height = (free.height - 1) / all_series.len() as u16;
     // Separate the curves with a blank row if each is at least three rows tall.
     let gap = u16::from(series_height >= 3);
@@ -195,13 +210,13 @@ struct Scale {
     starts: Vec<f64>,
 }
 
-/// Returns the relative width of a sample on the time axis. Beyond `WAIT_SAMPLES`, the room for a
-/// wait between two steps grows with its square root.
+/// Returns the relative width of a sample on the time axis: 1, or less in a long interval between
+/// two steps. The total width of such an interval grows only with the square root of its length.
 fn sample_weight(sample: usize, stops: &[usize], last_sample: usize) -> f64 {
     let (passed, to_come) = stops.split_at(stops.partition_point(|&stop| stop <= sample));
-    let wait_start = passed.last().copied().unwrap_or(0);
-    let wait_end = to_come.first().copied().unwrap_or(last_sample + 1);
-    libm::sqrt(WAIT_SAMPLES / (wait_end - wait_start) as f64).min(1.0)
+    let interval_start = passed.last().copied().unwrap_or(0);
+    let interval_end = to_come.first().copied().unwrap_or(last_sample + 1);
+    libm::sqrt(UNCOMPRESSED_SAMPLES_MAX / (interval_end - interval_start) as f64).min(1.0)
 }
 
 impl Scale {
@@ -231,6 +246,7 @@ impl Scale {
     }
 }
 
+/// Draws one bar per column, for the mean of that column's samples. Future columns get a dot.
 fn draw_curve(series: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let bottom = area.bottom() - 1;
     for column in 0..scale.width {
@@ -258,7 +274,8 @@ fn draw_curve(series: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf
 fn plotted_samples(series: &Series<'_>, in_column: Range<usize>) -> Range<usize> {
     let now = series.run.current_sample();
     let mut samples = in_column.start..in_column.end.min(now + 1);
-    // The column at "now" must agree with the headline, so it leaves an earlier state out.
+    // The latest bar must agree with the status shown above the chart. If the indicator changed
+    // state within this column, keep only the samples since that change.
     if samples.contains(&now)
         && let Some(last_in_other_state) =
             samples.clone().rfind(|&at| series.tone_at(at) != series.tone_at(now))
@@ -268,8 +285,10 @@ fn plotted_samples(series: &Series<'_>, in_column: Range<usize>) -> Range<usize>
     samples
 }
 
+/// Colours a bar by its height: as a failure below 10%, an error below 90%, and otherwise healthy
+/// (`Contained`).
 fn bar_style(series: &Series<'_>, mut samples: Range<usize>, mean: f64) -> StyleRole {
-    // A dip that the indicator takes for noise is no error.
+    // A shallow dip is noise, and not an error, if the indicator stayed good throughout.
     if mean > 0.5 && samples.all(|at| series.tone_at(at) == Some(Tone::Good)) {
         return StyleRole::Contained;
     }

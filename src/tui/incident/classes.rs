@@ -1,4 +1,14 @@
-//! An incident's cascade by failure class: a trail while the story goes on, and a table at its end.
+//! Shows an incident's cascade, the steps that lead from fault to failure, by failure class.
+//!
+//! Each step has a *class*, such as partition, and a *role*: fault, error or failure. During the
+//! playback, a *trail* lists the classes so far:
+//!
+//! ```text
+//! CLASSES software bug ► configuration ► partition
+//! ```
+//!
+//! At the end, a table has a row for each step, with its time, class, role and text. The roles are
+//! indented like a staircase, from fault to failure.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -32,13 +42,14 @@ fn cascade_so_far(run: &IncidentRun) -> Vec<(usize, &'static Step)> {
 pub(super) fn trail<'a>(steps: &[&Step], theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     const FIRST_LEAD: &str = "CLASSES ";
     const LATER_LEAD: &str = "      ► ";
+    const SEPARATOR: &str = " ► ";
     let mut rows = Vec::<Row<'a>>::new();
     for step in steps.iter().filter(|step| step.class.is_some()) {
         let class = step.class_title();
         if let Some(row) = rows.last_mut()
-            && row.width() + class.len() + 3 <= width.into()
+            && row.width() + class.len() + SEPARATOR.width() <= width.into()
         {
-            row.add(StyleRole::Border, " ► ");
+            row.add(StyleRole::Border, SEPARATOR);
             row.add(role_style(step), class);
         } else {
             let lead = if rows.is_empty() { FIRST_LEAD } else { LATER_LEAD };
@@ -85,7 +96,8 @@ const fn role_indent(step: &Step) -> usize {
     }
 }
 
-/// Names the classes that a second account gives the incident, but that none of its steps has.
+/// Names the classes that a secondary source, such as an article, gives the incident (in
+/// `told_as`), but that none of its steps has.
 pub(super) fn unsupported_classes(incident: &Incident) -> Vec<&'static str> {
     let mut absent = Vec::new();
     for class in incident.steps().filter_map(|step| step.told_as.as_ref()?.class) {
@@ -122,6 +134,7 @@ pub(in crate::tui) fn draw_cascade(
     let needed = rows.len() + conclusions.len();
     let height = usize::from(area.height);
     if run.is_over() && !conclusions.is_empty() && needed <= height {
+        // Separate the two with a blank row, if one is spare.
         if needed < height {
             rows.push(Row::new(theme));
         }

@@ -1,5 +1,9 @@
 //! Draws an incident's cascade, the chain of events from fault to failure: one row for each event
 //! that has happened so far, and a caption for the selected one.
+//!
+//! The columns are time, failure class, role (fault, error or failure), text and source. The code
+//! calls an event a `Step`. If `view.baseline` is set, the run on screen is a what-if (a run with
+//! changes), and the last column has the event's time in the unchanged baseline instead.
 
 use unicode_width::UnicodeWidthStr;
 
@@ -7,7 +11,6 @@ use super::screen_layout::{View, section_heading};
 use super::user_faults::UserFault;
 use crate::incidents::{IncidentRun, Occurrence, Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
-use crate::sim::collections::Sort;
 use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -64,7 +67,9 @@ const DETAIL_LEVELS: [DetailLevel; 6] = [
 fn cells(view: &View<'_>, index: usize, detail: DetailLevel) -> [String; COLUMNS] {
     let run = &view.measurements;
     let step = view.incident.step(index);
+    // A what-if's times are all simulated, so they need no `~` to mark them as such.
     let time = if view.baseline.is_some() { run.plain_time(index) } else { run.time_label(index) };
+    // An event of the recovery has no class or role, and shows `recovery` in the class column.
     let class = if step.role.is_some() { step.class_title() } else { step.role_title() };
     let role = match step.role {
         Some(Role::LatentFault) if !detail.has_long_role => "latent",
@@ -117,7 +122,8 @@ fn column_widths(view: &View<'_>, detail: DetailLevel) -> [usize; COLUMNS] {
             continue;
         }
         let mut cell_widths = cells(view, index, detail).map(|cell| cell.width());
-        // The cell names the time's source only once the event has happened on time.
+        // Reserve room for the time's source, which the cell names only once the event has happened
+        // at its documented time.
         if !is_what_if
             && detail.source == Source::EventAndTime
             && let Some(time) = &step.time
@@ -138,6 +144,7 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     let entries = table.entries(view, theme);
 
     let rows_per_entry = if table.is_folded { 2 } else { 1 };
+    // One row is the heading.
     let capacity = room.saturating_sub(1) / rows_per_entry;
     let focus = entries.iter().rposition(|entry| entry.has_focus).unwrap_or(0);
     let first = Viewport::around(focus, entries.len(), capacity).above;
@@ -197,6 +204,8 @@ impl Table {
 
     fn new(view: &View<'_>, detail_level: DetailLevel, width: usize) -> Table {
         let column_widths = column_widths(view, detail_level);
+        // The selection marker and the gaps take at least one character per column. Spare width
+        // widens each gap by up to two.
         let needed = column_widths.iter().sum::<usize>() + COLUMNS;
         let extra_gap = (width.saturating_sub(needed) / COLUMNS).min(2);
         Table { detail_level, column_widths, gap: 1 + extra_gap, is_folded: needed > width }
@@ -218,7 +227,7 @@ impl Table {
                 rows: vec![self.fault_row(view, fault, theme)],
             });
         }
-        entries.order_by_key(|entry| entry.sample);
+        entries.sort_by_key(|entry| entry.sample);
         entries
     }
 
@@ -244,6 +253,7 @@ impl Table {
         let mut cells = cells(view, step, self.detail_level);
         cells[TIME] = format!("{:>width$}", cells[TIME], width = self.column_widths[TIME]);
         let mut label_style = role_style(view.incident.step(step));
+        // A lesson is asking for this event's labels, so hide them.
         if view.visibility(step) == Visibility::Unlabelled {
             "?".clone_into(&mut cells[CLASS]);
             "?".clone_into(&mut cells[ROLE]);

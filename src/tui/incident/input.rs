@@ -1,4 +1,12 @@
 //! Handles user actions, such as seeking or opening a page, in the incident view.
+//!
+//! The view plays a real outage as a *story*, one sentence at a time. It has a list of *steps* (the
+//! outage's events), several pages of text, and a menu of *what-ifs*, which are changes to the
+//! unchanged *baseline* run. An action goes to the first of these that takes it: the story, the
+//! menu, the pages, and the playback controls.
+//!
+//! The view reuses the lab's actions. `Open` is Enter, `Run` plays or pauses, and `Class` is a
+//! digit key, which normally injects a fault. In the menu, `Run` and `Class` tick an entry.
 
 use std::collections::BTreeSet;
 
@@ -28,6 +36,8 @@ impl Handled {
     }
 }
 
+/// The story can play from stored measurements, ahead of the live simulation. This message refuses
+/// an action that needs the simulation while it lags behind.
 pub(in crate::tui) const BEHIND: &str =
     "The simulation has yet to reach this minute. Try again in a few seconds.";
 
@@ -49,6 +59,7 @@ struct Snapshot {
 
 impl Snapshot {
     fn of(view: &View<'_>, theme: &Theme, (width, height): (u16, u16)) -> Snapshot {
+        // The page has a margin of one column on each side, and three rows are not available to it.
         let rows = text_pages::rows(view, theme, width.saturating_sub(2)).len();
         let visible_rows = usize::from(height.saturating_sub(3));
         Snapshot {
@@ -123,6 +134,7 @@ fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Han
         Action::Details => toggle_page(lab, Page::Sources),
         Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
 
+        // `Back` undoes one thing at a time: the open page, then the what-if, then the selection.
         Action::Back if !matches!(player.page, Page::Cascade | Page::Summary) => {
             player.open(Page::Cascade);
         }
@@ -161,6 +173,7 @@ fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) ->
             }
             Handled::No
         }
+        // The lab will make one of the incident's repairs, so skip the catch-up below.
         Action::Heal | Action::HealAll if lab.heals_by_repair() => Handled::No,
         _ if needs_session(action) => {
             let has_caught_up = lab.catch_up_with_story();
@@ -258,6 +271,7 @@ fn run_chosen_what_ifs(lab: &mut Lab) -> Option<String> {
         return Some(format!("These cannot be combined: {error}"));
     }
 
+    // The menu shows a what-if's result only once the user has run it alone.
     if let [only] = chosen[..] {
         player.revealed.insert(only);
     }
@@ -269,8 +283,8 @@ fn run_chosen_what_ifs(lab: &mut Lab) -> Option<String> {
     None
 }
 
-/// Lists the ticked what-ifs. The one under the cursor counts too if none is ticked, or if the ticks
-/// are those of the current run.
+/// Lists the ticked what-ifs. Adds the one under the cursor if the ticks alone would choose nothing
+/// new: if there are none, or if they are those of the current run.
 fn chosen_what_ifs(player: &IncidentPlayer) -> Vec<usize> {
     let WhatIfMenu { cursor, ticked } = &player.menu;
     let applied = player.applied_what_ifs().unwrap_or_default();

@@ -1,4 +1,16 @@
-//! An incident's map, with the path of one request beneath its boxes.
+//! An incident's map (its system diagram), with one animated request beneath the boxes.
+//!
+//! ```text
+//! ┌───────┐      ┌─────┐      ┌─────────┐
+//! │ users │─────►│ DNS │─────►│ servers │
+//! └───────┘      └─────┘      └─────────┘
+//!     ├─ lookup ────✓ found
+//!     ╰─ request ──────────────────╳ timed out
+//! ```
+//!
+//! Each of the two lines is a *lane*. The incident file gives a lane its `Fate`: the element at
+//! which it ends, whether it succeeds, and the text to show. One animation is a *trip*: the lookup,
+//! if there is one, goes there and back, and then the request does.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -24,10 +36,12 @@ pub(in crate::tui) struct Map<'a> {
     /// The places and links to draw, or none for all.
     pub labels: &'a [String],
     pub highlight: Highlight<'a>,
-    /// If given, the rows beneath the boxes are drawn only if they have one of these texts.
+    /// The texts that a lesson or slide points at. If given, the diagram's status rows are drawn
+    /// only if one of them contains such a text.
     pub subjects: Option<&'a [&'a str]>,
-    /// How far the request has got, or `None` while it rests.
+    /// The time since the trip began, or `None` to draw the trip as finished.
     pub trip_us: Option<u64>,
+    /// Whether to leave out the request's lane.
     pub only_lookup: bool,
 }
 
@@ -52,6 +66,7 @@ impl Lane<'_> {
         for x in from..head {
             canvas.put(x, y, if x == from { corner } else { "─" }, StyleRole::Text);
         }
+        // `first_free` is the first column that the corner and the name leave free.
         let mut first_free = from + 2;
         if first_free + name.len() as u16 + 2 < head {
             first_free = canvas.put(first_free, y, &format!(" {name} "), StyleRole::Muted);
@@ -124,7 +139,8 @@ impl<'a> Map<'a> {
         lanes
     }
 
-    /// A part of the map has no lookup unless it has every place at which one can end.
+    /// Returns the lookup's current fate. A partial map shows no lookup unless it has every box at
+    /// which a lookup can end.
     fn lookup_fate(&self, diagram: &SystemDiagram<'_>) -> Option<&'a Fate> {
         let incident = self.run.incident;
         let fate = self.current_fate(&incident.lookup, diagram)?;
@@ -158,7 +174,8 @@ impl<'a> Map<'a> {
         is_drawn.then_some(fate)
     }
 
-    /// Returns the progress of a lane that plays between two times of the trip, once it has begun.
+    /// Returns the progress of a lane that plays from `start_us` to `end_us` of the trip, or `None`
+    /// if it has not begun.
     fn progress(&self, start_us: u64, end_us: u64) -> Option<u16> {
         let Some(now_us) = self.trip_us else { return Some(ROUND_TRIP) };
         let elapsed_us = now_us.checked_sub(start_us)?;

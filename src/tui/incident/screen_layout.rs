@@ -1,4 +1,20 @@
 //! Gathers what the incident view shows, and divides the screen among its parts.
+//!
+//! The view replays a real outage. Its events are *steps*, and the *cascade* is their list. The
+//! *baseline* is the unchanged run, and a *what-if* is a run with changes. Lessons and talks
+//! (prepared presentations) use the view too. `draw` puts one of three bodies between the header
+//! and the footer: a page of text, the *story* (one sentence at a time), or the `Layout` defined
+//! here:
+//!
+//! ```text
+//! header     title and time
+//! banner     overall status
+//! diagram    boxes and links
+//! text       the cascade and a caption, or the result and figures
+//! chart
+//! text       the cascade, in a what-if
+//! footer     a talk's caption, a notice and key hints
+//! ```
 
 use std::collections::BTreeSet;
 
@@ -50,7 +66,8 @@ pub(super) struct View<'a> {
     /// Set if the run on screen differs from the real incident.
     pub baseline: Option<Baseline>,
     pub user_faults: Vec<UserFault>,
-    /// The samples of all steps, including those to come. Empty until the whole run is known.
+    /// The samples of all steps, including those to come, for the chart's time axis. A run's steps
+    /// are added only once that whole run is known.
     pub stops: Vec<usize>,
     /// Whether a talk's question is open, whose answer the system's status could give away.
     pub hides_status: bool,
@@ -108,6 +125,7 @@ impl<'a> View<'a> {
 
         let user_faults =
             if player.compared_what_ifs.is_empty() { user_faults::list(lab) } else { Vec::new() };
+        // The story reveals steps one at a time. Otherwise, every step that has occurred is shown.
         let is_story = lab.user_controls_time() && user_faults.is_empty();
         let steps_told = if is_story { player.playhead.steps_told } else { usize::MAX };
         View {
@@ -226,6 +244,7 @@ pub(in crate::tui) fn draw(
     buf: &mut Buffer,
 ) -> bool {
     let talk_page = controls.card.as_ref().and_then(|card| card.page.as_ref());
+    // Of a talk's own pages, only a question (`Asks`) is drawn with this view.
     if talk_page.is_some_and(|page| *page != TalkPage::Asks) {
         return false;
     }
@@ -401,6 +420,8 @@ impl<'a> Layout<'a> {
         let diagram = SystemDiagram::of_view(view, theme, width);
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
         let caption_rows = if view.lab.is_in_talk() { 0 } else { CAPTION_ROWS };
+        // The banner may grow into the rows that the diagram, the full cascade and the caption
+        // leave free, less a margin of two.
         let spare =
             steady_height.saturating_sub(diagram.height() + steps as u16 + 2 + caption_rows);
         let gap = u16::from(spare >= ROWS_FOR_GAPS);
@@ -460,7 +481,8 @@ impl<'a> Layout<'a> {
     /// Lays out a what-if's result and figures above the chart, and its cascade below.
     fn what_if_text(&self, mut budget: RowBudget<'a>) -> PageText<'a> {
         let Layout { view, theme, width } = *self;
-        // The cascade's heading always fits, so that it can say what is left out.
+        // Set aside the cascade's heading first, so that it can always say how many steps are
+        // hidden. Its rows return to the budget below, when the cascade is laid out.
         let heading_rows = budget.take(self.cascade(1)).len();
         let result = budget.take(text_pages::what_if_result(view, theme, width));
         budget.reserve(chart::min_height(&view.curves()).into());
@@ -478,10 +500,11 @@ impl<'a> Layout<'a> {
         let caption =
             if has_caption { failure_cascade::caption(view, theme, width) } else { Vec::new() };
 
-        // The closing cascade matters more than the caption of its last step.
-        let is_closing = view.measurements.is_over() && view.player.selected.is_none();
+        // Reserve rows for the caption, except at the end of the run with nothing selected. The
+        // complete cascade then matters more than the caption of its last step.
+        let shows_final_cascade = view.measurements.is_over() && view.player.selected.is_none();
         let reserved =
-            if is_closing || caption.is_empty() { 0 } else { caption.len() + budget.gap };
+            if shows_final_cascade || caption.is_empty() { 0 } else { caption.len() + budget.gap };
         let cascade = budget.take(self.cascade(budget.room().saturating_sub(reserved)));
         let caption = budget.take(caption);
         PageText::above_chart([cascade, caption].concat())
@@ -500,6 +523,7 @@ struct RowBudget<'a> {
 }
 
 impl<'a> RowBudget<'a> {
+    /// Returns the height of the tallest section that still fits.
     const fn room(&self) -> usize {
         self.left.saturating_sub(self.gap)
     }

@@ -1,4 +1,12 @@
-//! An incident as a story: the map with one request on it, one sentence, and at the end the classes.
+//! Draws an incident as a *story*: a playback that explains a real outage one sentence at a time.
+//!
+//! From the top, the page has a banner with the system's status, the current sentence beneath its
+//! label, the map (the system diagram), the failure classes so far, and a chart. On the last page,
+//! a table of the steps and the conclusions replace the sentence, the map and the classes.
+//!
+//! A *step* is an event of the outage, and a `Line` identifies a sentence. The *baseline* is the
+//! unchanged run. `view.baseline` is set only if the run on screen is a *what-if*, a run with
+//! changes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
@@ -25,6 +33,7 @@ pub(in crate::tui) const STORY_HEIGHT_MIN: u16 = AREA_MIN.height + 1;
 const CHART_ROWS_MAX: u16 = 14;
 /// The baseline has a chart if this many rows remain for it, the banner and the gaps.
 const ROWS_FOR_CHART: u16 = 9;
+/// Like `ROWS_FOR_CHART`, for the last page.
 const ROWS_FOR_LAST_CHART: u16 = 12;
 /// The gaps between the parts of the page are two rows high if this many rows are spare.
 const ROWS_FOR_WIDE_GAPS: u16 = 20;
@@ -43,7 +52,7 @@ fn paragraph<'a>(theme: &'a Theme, style: StyleRole, text: &str, width: u16) -> 
     Row::new(theme).hanging(style, text, width.min(TEXT_COLUMNS_MAX).into())
 }
 
-/// Says where a step of the baseline comes from, and its time.
+/// Names the source of a step of the baseline, and of its time: `source: Meta; time: Kentik`.
 fn provenance(run: &IncidentRun, index: usize) -> String {
     let source = match &run.incident.step(index).source {
         Some(author) => format!("source: {author}"),
@@ -51,12 +60,13 @@ fn provenance(run: &IncidentRun, index: usize) -> String {
     };
     match run.time_source(index) {
         Some(by) => format!("{source}; time: {by}"),
+        // The time needs no note if the same source documents it, or if the step predates the run.
         None if run.is_on_time(index) || run.occurred_at(index) == Some(0) => source,
         None => format!("{source}; time: simulated"),
     }
 }
 
-/// Lays out what kind of sentence the current one is. A step's class stays until the next step.
+/// Lays out the label above the current sentence, such as `HOW IT WORKS` or `ERROR: omission`.
 fn label<'a>(view: &View<'_>, run: &IncidentRun, line: Line, theme: &'a Theme) -> Row<'a> {
     let incident = view.incident;
     let mut row = Row::new(theme);
@@ -151,7 +161,8 @@ impl<'a> Block<'a> {
     }
 }
 
-/// Lays out the sentence, the map and the classes so far. Each is as tall as it will ever be.
+/// Lays out the sentence, the map and the classes so far. Each is padded to its greatest height, so
+/// that nothing moves as the story goes on.
 fn story_blocks<'a>(view: &'a View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a>> {
     let session = view.lab.session();
     let run = view.player.known_run(session);
@@ -176,15 +187,17 @@ fn sentence_block<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Block<'a> {
-    let is_whole = view.player.is_whole(view.lab.session());
-    let rows_of = |line| match run.sentence(line, is_whole) {
+    // Only the narrated story has the file's full sentences and its tour of the system.
+    let is_narrated = view.player.is_whole(view.lab.session());
+    let rows_of = |line| match run.sentence(line, is_narrated) {
         Some(text) => paragraph(theme, StyleRole::Title, text, width),
         None => paragraph(theme, StyleRole::Title, &view.player.opening(), width),
     };
 
-    let tour_stops = if is_whole { view.incident.tour.len() } else { 0 };
+    let tour_stops = if is_narrated { view.incident.tour.len() } else { 0 };
     let step_lines = (0..view.incident.steps().count()).map(Line::Step);
     let tour_lines = (0..tour_stops).map(Line::Tour);
+    // Reserve at least two rows for the sentence, besides the one for its label.
     let longest = step_lines.chain(tour_lines).map(|line| rows_of(line).len()).fold(2, usize::max);
 
     let mut rows = vec![label(view, run, current, theme)];
@@ -257,9 +270,12 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
     // The blocks get their rows first, then the smallest chart, and then the banner.
     let rows_for_chart = if is_over { ROWS_FOR_LAST_CHART } else { ROWS_FOR_CHART };
     let has_chart = view.baseline.is_some() || height >= block_rows + rows_for_chart;
+    // The extra row is for the chart's heading.
     let chart_rows_min = if has_chart { chart::min_height(&view.curves()) + 1 } else { 0 };
     let mut spare_rows = height.saturating_sub(block_rows + chart_rows_min);
 
+    // Keep the banner from taking every spare row: hold back one for a gap, or one for each block
+    // on the last page.
     let rows_for_gaps = if is_over { block_count } else { 1 };
     let banner = Banner::new(view, theme, width, spare_rows.saturating_sub(rows_for_gaps))
         .without_indicators(view);

@@ -2,6 +2,20 @@
 //! one row in the order of the incident file.
 //!
 //! Widths come from the longest text that an element can ever show, so nothing moves during a run.
+//!
+//! ```text
+//!   LABEL                 LABEL
+//! ┌────────┐   label    ┌────────┐
+//! │ status │  purpose   │ status │
+//! │ status │───────────►│ status │
+//! │ status │   status   │ status │
+//! └purpose─┘            └purpose─┘
+//! LABEL   status   status            a status strip
+//! ```
+//!
+//! The file calls the diagram its `map`, a box a `Place`, and an element's purpose `does`. A status
+//! is a list of `Case`s, of which the first whose condition holds is shown. Its `Tone` is its
+//! severity.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -64,8 +78,9 @@ pub(super) struct SystemDiagram<'a> {
     user_faults: &'a [UserFault],
     /// Whether a talk's question is open, whose answer the status could give away.
     hides_status: bool,
-    /// A part of the map does not say what its elements are for, which may involve the others.
-    is_whole: bool,
+    /// False if only a part of the map is drawn, because a purpose may mention the elements left
+    /// out.
+    shows_purposes: bool,
     run: &'a IncidentRun,
     theme: &'a Theme,
     wording: Wording,
@@ -87,10 +102,12 @@ fn element_width(run: &IncidentRun, element: &Element, wording: Wording) -> u16 
     let columns = match element {
         Element::Place { label, short, lines, .. } => {
             let label_width = wording.choose(label, short.as_deref()).width();
+            // The border takes one column on each side.
             let box_width = lines.iter().map(|line| status_width(run, line, wording) + 2).max();
             box_width.unwrap_or(0).max(label_width)
         }
         Element::Link { label, status, .. } => {
+            // A link is one column wider than its texts, and at least an arrow's shaft and head.
             label.width().max(status_width(run, status, wording)).max(1) + 1
         }
     };
@@ -109,7 +126,8 @@ fn stretch(mut widths: Vec<u16>, columns: u16) -> Option<Vec<u16>> {
     Some(widths)
 }
 
-/// Picks the elements with these labels. A plain link joins places whose own link is left out.
+/// Picks the elements with these labels, or all if there are none. If that leaves two boxes side by
+/// side, joins them with one of the map's unlabelled links.
 fn select_elements<'a>(map: &'a [Element], labels: &[String]) -> Vec<&'a Element> {
     if labels.is_empty() {
         return map.iter().collect();
@@ -184,7 +202,7 @@ impl<'a> SystemDiagram<'a> {
             highlight: Highlight::NONE,
             user_faults: &[],
             hides_status: false,
-            is_whole: labels.is_empty(),
+            shows_purposes: labels.is_empty(),
             run,
             theme,
             wording,
@@ -226,7 +244,8 @@ impl<'a> SystemDiagram<'a> {
     /// Lays out `label` and the status texts in `items` for display below the system diagram. They
     /// share one row if they fit, and otherwise get a row each.
     fn status_strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
-        // A strip that has nothing to report yet keeps its row, but stays blank.
+        // A strip with nothing to report stays blank, but keeps its row. A strip whose every text
+        // is quiet would then never appear, so it is always shown.
         let is_quiet_now = items
             .iter()
             .all(|item| self.run.case(item).is_none_or(|case| case.tone == Tone::Quiet));
@@ -334,7 +353,7 @@ impl<'a> SystemDiagram<'a> {
     /// Returns what an element is for, if that fits, with a blank on each side if those do too.
     fn purpose(&self, text: &str, width: u16) -> String {
         let text = self.theme.tell(text);
-        if !self.is_whole || text.is_empty() {
+        if !self.shows_purposes || text.is_empty() {
             return String::new();
         }
         let wordings = [format!(" {text} "), text.to_string()];
@@ -366,7 +385,8 @@ impl<'a> SystemDiagram<'a> {
         };
         border.border_style(self.theme.ink(border_style)).render(area, buf);
 
-        // Indent the lines by one column if even the longest leaves room for that.
+        // Indent the lines by one column if the longest still fits with the indent and both
+        // borders.
         let widest = lines.iter().map(|line| status_width(self.run, line, self.wording)).max();
         let indent = u16::from(widest.unwrap_or(0) + 3 <= usize::from(area.width));
         let inner = area.inner(Margin::new(1, 1));
@@ -401,7 +421,8 @@ impl<'a> SystemDiagram<'a> {
     }
 
     fn draw_broken_line(&self, status: &[Case], area: Rect, buf: &mut Buffer) {
-        // A broken link can be the fault or the error, as its status says.
+        // Use the colour of the link's status if that reports a problem, and otherwise that of a
+        // failure.
         let style = match self.run.case(status) {
             Some(case) if case.tone > Tone::Good => tone_style(case.tone),
             _ => StyleRole::Failure,

@@ -1,5 +1,11 @@
 //! The incident view's text pages: the explanation of one event, the menu of alternative scenarios
 //! (what-ifs), another author's description of the incident, its sources and its key figures.
+//!
+//! `rows` lays out the open page, and each `add_*` function appends a page or a section to a
+//! `PageBuilder`. A *step* is an event of the incident, and a *figure* is a summary statistic of a
+//! run. The *baseline* is the unchanged run, and `view.baseline` is set only while a what-if is on
+//! screen. The other author's description is also called the *account*, and its version of one step
+//! a *retelling*.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -18,7 +24,10 @@ const COLUMNS_MAX: u16 = 130;
 /// Width of the label in the margin of a paragraph, in columns.
 const LABEL_WIDTH: usize = 14;
 
+/// The column at which a what-if's title and description begin, after `► 1 [x] `.
 const MENU_INDENT: usize = 8;
+/// Minimum width of the first column of values in the table of metrics.
+const VALUE_WIDTH_MIN: usize = 12;
 
 type StyledText = (StyleRole, String);
 
@@ -140,6 +149,7 @@ fn add_explanation(view: &View<'_>, index: usize, page: &mut PageBuilder<'_>) {
         page.labelled("In this run", &format!("At {}, {readings}.", incident.clock.label_at(at)));
     }
     add_causes(run, index, page);
+    // Only a step of the baseline's cascade can be prevented. A recovery step has no role.
     if step.role.is_some() && !step.only_in_what_ifs && !incident.what_ifs.is_empty() {
         page.labelled("Prevented by", &prevented_by(view.player, index));
     }
@@ -154,6 +164,7 @@ fn add_explanation(view: &View<'_>, index: usize, page: &mut PageBuilder<'_>) {
 /// Lists the causes of a step that have occurred, the latest first.
 fn add_causes(run: &IncidentRun, effect: usize, page: &mut PageBuilder<'_>) {
     let causes = all_causes(run.incident, effect);
+    // Only the first row has the label.
     let mut label = "Caused by";
     for Occurrence { step: index, .. } in run.timeline().into_iter().rev() {
         if causes.contains(&index) {
@@ -241,6 +252,7 @@ fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
         let tick = if ticked.contains(&index) { 'x' } else { ' ' };
         let entry = format!("{mark} {} [{tick}] {}", index + 1, what_if.title());
         let mut row = Row::new(page.theme).say(style, entry);
+        // Show a what-if's result only once the user has run it, so that they can predict it first.
         if view.player.revealed.contains(&index)
             && let Some(rerun) = view.player.completed_reruns.get(&vec![index])
             && let Some(score) = first_figure(rerun)
@@ -260,7 +272,8 @@ fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
 }
 
 fn add_menu_heading(view: &View<'_>, page: &mut PageBuilder<'_>) {
-    // A short screen may not show the rows that are ticked, although Enter runs them too.
+    // Name the ticked entries in the title, because Enter runs them even if they are scrolled out
+    // of view.
     let ticked = &view.player.menu.ticked;
     let title = if ticked.is_empty() {
         "WHAT IF: PREDICT, THEN RUN".to_owned()
@@ -324,7 +337,8 @@ fn introduce_account(author: &str) -> String {
     format!("This outage is also told by {author}.")
 }
 
-/// Lists what the sources say against a second account, each beside the class that it gives.
+/// Lists how the sources differ from the other author's account, each beside the failure class that
+/// the account names.
 fn add_differences(incident: &Incident, page: &mut PageBuilder<'_>) {
     let Some(author) = &incident.retold_by else { return };
     page.heading("WHERE THE SOURCES DIFFER FROM ANOTHER ACCOUNT", &[]);
@@ -404,7 +418,7 @@ pub(super) fn metrics_table<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -
         cells.map(|(_, text)| text.width()).max().unwrap_or(0)
     };
     let label_width = widest(0);
-    let value_width = widest(1).max(12);
+    let value_width = widest(1).max(VALUE_WIDTH_MIN);
     let columns = [0, label_width + 2, label_width + 2 + value_width + 2];
 
     let mut rows = Vec::new();

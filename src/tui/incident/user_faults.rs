@@ -17,6 +17,7 @@ pub(super) struct UserFault {
     pub is_healed: bool,
 }
 
+/// Lists the faults that the user injected (`Origin::Hand`), including those that are healed.
 pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
     let session = lab.session();
     let mut user_faults = Vec::new();

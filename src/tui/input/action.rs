@@ -1,6 +1,10 @@
 //! The actions that keys, the palette and the mouse can trigger, with their names and descriptions.
 //!
-//! These types are released and cannot grow. `Command` extends them.
+//! These types are public, so a new variant would break other crates. The private `Command` extends
+//! them.
+//!
+//! Each *failure class*, such as a crash or a partition, has a digit key. Its *variants* are the
+//! particular faults, each with a letter key in the menu that the digit opens.
 
 use crate::faults::classes::byzantine::BYZANTINE;
 use crate::faults::classes::partition::{PARTITION, SPLIT};
@@ -218,18 +222,18 @@ pub(crate) const FORMER_NAMES: [(&str, &str); 11] = [
 /// interchangeable.
 pub fn find(name: &str) -> Option<&'static Entry> {
     let wanted = current_name(name);
-    entries().find(|entry| entry.id == wanted || plain(entry.name) == wanted)
+    entries().find(|entry| entry.id == wanted || normalise_name(entry.name) == wanted)
 }
 
 /// Returns a name in lower case, with hyphens between its words.
-pub(crate) fn plain(name: &str) -> String {
+pub(crate) fn normalise_name(name: &str) -> String {
     name.trim().to_lowercase().replace([' ', '_'], "-")
 }
 
-/// Returns the plain form of a name, or the action's id if the name is a former one.
+/// Normalises a name. If it is one of `FORMER_NAMES`, returns that action's current id instead.
 pub(crate) fn current_name(name: &str) -> String {
-    let name = plain(name);
-    let former = FORMER_NAMES.iter().find(|(former, _)| plain(former) == name);
+    let name = normalise_name(name);
+    let former = FORMER_NAMES.iter().find(|(former, _)| normalise_name(former) == name);
     former.map_or(name, |(_, id)| (*id).to_owned())
 }
 
@@ -251,22 +255,31 @@ pub(crate) fn menu_variants(
     digit: char,
     scenario: Option<&Scenario>,
 ) -> impl Iterator<Item = (&'static Class, &'static Variant)> + use<> {
-    let usual = classes(digit).flat_map(|class| class.variants.iter().map(move |it| (class, it)));
-    let has_services = scenario.is_some_and(|scenario| scenario.services().is_some());
+    let mut menu = Vec::new();
+    for class in classes(digit) {
+        menu.extend(class.variants.iter().map(|variant| (class, variant)));
+    }
+
     // Offer the extra fault variants for services only if `digit` already opens a menu. A digit
     // with one variant injects it at once, and adding a second would make it open a menu instead.
-    let has_menu = has_services && classes(digit).any(|class| class.variants.len() > 1);
-    let more = FOR_SERVICES.iter().filter(move |(class, _)| has_menu && class.digit == digit);
-    let mut all: Vec<_> = usual.chain(more.map(|(class, variant)| (*class, variant))).collect();
+    let has_services = scenario.is_some_and(|scenario| scenario.services().is_some());
+    let has_menu = classes(digit).any(|class| class.variants.len() > 1);
+    if has_services && has_menu {
+        let extras = FOR_SERVICES.iter().filter(|(class, _)| class.digit == digit);
+        menu.extend(extras.map(|(class, variant)| (*class, variant)));
+    }
     if digit == PARTITION.digit && !has_services {
-        all.push((&PARTITION, &SPLIT));
+        menu.push((&PARTITION, &SPLIT));
     }
-    // The twins of an equivocating commander do not share its clients, so one is merely silent. The
-    // traitor of the paper, who tells half of the lieutenants the opposite, is the next variant.
-    if digit == BYZANTINE.digit && scenario.is_some_and(Scenario::relays_orders) {
-        all.swap(0, 1);
+
+    // The first Byzantine variant runs two copies of a node. In the Byzantine generals' protocol,
+    // the copies of a commander do not share its clients, so one is merely silent. Put the second
+    // variant first: it is the paper's traitor, which sends half of the lieutenants the opposite
+    // order.
+    if digit == BYZANTINE.digit && scenario.is_some_and(Scenario::is_byzantine_generals) {
+        menu.swap(0, 1);
     }
-    all.into_iter()
+    menu.into_iter()
 }
 
 /// Finds a fault variant that is available in `scenario`, by the digit key of its failure class and

@@ -1,31 +1,41 @@
 //! The commands that keys, the palette and buttons trigger, and the screens on which each applies.
 //!
-//! `Action` is released and cannot get more variants, so `Command` wraps it. `app::commands`
-//! defines each.
+//! `Action` is public and cannot get more variants, so `Command` wraps it. `app::commands` has each
+//! command's name, default keys, description and effect. A *common* command, such as `Glossary`,
+//! has the same key on every screen.
 
 use super::action::{Action, Arrow};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Action(Action),
+    /// Steps forward by one event, even a routine one.
     SingleStep,
     SingleBack,
     ChangeProtocol,
+    /// Ends a side-by-side comparison, and continues with the changed run.
     OtherRun,
+    /// Decreases the numeric setting, such as a timeout, in which two compared runs differ.
     Smaller,
     Larger,
     StepBack,
     OpenLab,
     Glossary,
     Former(Former),
+
+    // Lessons and reference pages.
     Hint,
+    /// Skips ahead, or gives up on a question.
     Skip,
     SkipTask,
     RestartStep,
     Practise,
     OpenIncident,
     ClassLesson,
+    /// Switches the tolerance table between one fault and one more than a protocol tolerates.
     SwitchStrength,
+
+    // On-call cases, in which the user probes and repairs a failing system.
     Ping,
     PingFromPeers,
     SendRequests,
@@ -39,23 +49,32 @@ pub(crate) enum Command {
     Wait,
     Logs,
     FalseAlarm,
-    /// Deals an on-call case of this level.
+    /// Starts an on-call case of this level.
     Level(u8),
+    /// Opens the lesson on the failure class of an on-call case.
     CaseLesson,
+
+    /// Opens the next design exercise.
     NextBrief,
+    /// Injects the fault that the protocol is built for, and the next time one that defeats it.
     LabExperiment,
+    /// Enters or leaves manual mode, in which the user sends each request and message.
     Manual,
+    /// Opens the protocol's next textbook moment, which is a famous run from a paper.
     Moment,
+
+    // Manual mode: send a request, fire a timer, or act on the selected message.
     Write,
     Read,
     TimeOut,
     Drop,
     Hold,
     Duplicate,
+    /// Delivers the message, and crashes its receiver at once.
     CrashAfter,
 }
 
-/// An older name and key for one of the common commands, on the few screens that had it.
+/// An older name and key for one of the common commands. It still works on the screens that had it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Former {
     Undo,
@@ -69,9 +88,9 @@ pub(crate) enum Former {
 pub(crate) enum Scope {
     /// The home screen, and every screen that shows a run.
     Lab,
-    /// A talk sees a key first, and leaves it to the lab if it has no use for it now.
+    /// A talk. It gets each key first, and passes those that it does not use on to the lab.
     Talk,
-    /// An exercise does the same.
+    /// An exercise. Like a talk, it gets each key before the lab does.
     Exercise,
     /// A lesson of the course, which has a screen of its own.
     Course,
@@ -80,6 +99,7 @@ pub(crate) enum Scope {
     /// The other full-screen pages: the tables, the lattice and the mechanisms.
     Table,
     OnCall,
+    /// The review that follows an on-call case.
     Debrief,
     Design,
     /// A run whose clock is stopped.
@@ -126,18 +146,23 @@ impl Command {
 
 /// The commands of the nine failure classes.
 pub(crate) const CLASSES: [Command; 9] = {
-    let (mut classes, mut index) = ([Command::Hint; 9], 0);
+    // A constant cannot use an iterator, so start from placeholders.
+    let mut classes = [Command::Hint; 9];
+    let mut index = 0;
     while index < classes.len() {
-        classes[index] = Command::Action(Action::Class((b'1' + index as u8) as char));
+        let digit = (b'1' + index as u8) as char;
+        classes[index] = Command::Action(Action::Class(digit));
         index += 1;
     }
     classes
 };
+
+// Related commands that share one key hint, such as `↑↓`.
 pub(crate) const LEVELS: [Command; 3] = [Command::Level(1), Command::Level(2), Command::Level(3)];
 pub(crate) const UP_DOWN: [Command; 2] = [Command::UP, Command::DOWN];
 pub(crate) const MILESTONES: [Command; 2] =
     [Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)];
-pub(crate) const NUDGES: [Command; 2] = [Command::Smaller, Command::Larger];
+pub(crate) const SMALLER_LARGER: [Command; 2] = [Command::Smaller, Command::Larger];
 pub(crate) const PAGES: [Command; 2] = [Command::PAGE_UP, Command::PAGE_DOWN];
 pub(crate) const LEFT_RIGHT: [Command; 2] = [Command::LEFT, Command::RIGHT];
 pub(crate) const ARROWS: [Command; 4] = [Command::UP, Command::DOWN, Command::LEFT, Command::RIGHT];

@@ -1,44 +1,45 @@
 //! Converts crossterm events to faultlab's input events.
 
 use crossterm::event::{
-    Event as Theirs, KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind,
+    Event as CrosstermEvent, KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent,
+    MouseEventKind,
 };
 use ratatui::layout::Position;
 
 use super::{Code, Event, Key, Modifiers, Mouse};
 
-impl From<&Theirs> for Event {
-    fn from(event: &Theirs) -> Event {
+impl From<&CrosstermEvent> for Event {
+    fn from(event: &CrosstermEvent) -> Event {
         match event {
-            Theirs::Key(key) if key.is_press() || key.is_repeat() => Event::Key(key.into()),
-            Theirs::Mouse(event) => convert_mouse(*event),
-            Theirs::Resize(columns, rows) => Event::Resize(*columns, *rows),
-            Theirs::Paste(text) => Event::Paste(text.clone()),
+            CrosstermEvent::Key(key) if key.is_press() || key.is_repeat() => Event::Key(key.into()),
+            CrosstermEvent::Mouse(event) => convert_mouse(*event),
+            CrosstermEvent::Resize(columns, rows) => Event::Resize(*columns, *rows),
+            CrosstermEvent::Paste(text) => Event::Paste(text.clone()),
             _ => Event::Other,
         }
     }
 }
 
 fn convert_mouse(event: MouseEvent) -> Event {
-    let does = match event.kind {
+    let action = match event.kind {
         MouseEventKind::Down(MouseButton::Left) => Mouse::Press,
         MouseEventKind::Drag(MouseButton::Left) => Mouse::Drag,
         MouseEventKind::ScrollUp => Mouse::ScrollUp,
         MouseEventKind::ScrollDown => Mouse::ScrollDown,
         _ => return Event::Other,
     };
-    Event::Mouse(does, Position::new(event.column, event.row))
+    Event::Mouse(action, Position::new(event.column, event.row))
 }
 
 impl From<&KeyEvent> for Key {
     fn from(key: &KeyEvent) -> Key {
-        let is = |modifier| key.modifiers.contains(modifier);
+        let is_held = |modifier| key.modifiers.contains(modifier);
         let held = Modifiers {
-            control: is(KeyModifiers::CONTROL),
-            alt: is(KeyModifiers::ALT),
+            control: is_held(KeyModifiers::CONTROL),
+            alt: is_held(KeyModifiers::ALT),
             // Some terminals report Shift-Tab only as `BackTab`, without the modifier.
-            shift: is(KeyModifiers::SHIFT) || key.code == KeyCode::BackTab,
-            command: is(KeyModifiers::SUPER),
+            shift: is_held(KeyModifiers::SHIFT) || key.code == KeyCode::BackTab,
+            command: is_held(KeyModifiers::SUPER),
         };
         Key { code: convert_key_code(key.code), held }
     }

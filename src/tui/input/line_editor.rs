@@ -13,34 +13,36 @@ pub fn type_into(line: &mut Input, key: Key) {
 
 /// Maps a key to an edit, following shell conventions.
 fn edit_for_key(key: Key) -> Option<InputRequest> {
-    use InputRequest as Ask;
+    use InputRequest as Edit;
     Some(match (key.code, key.held) {
         (Code::Backspace, Modifiers::NONE) | (Code::Char('h'), Modifiers::CONTROL) => {
-            Ask::DeletePrevChar
+            Edit::DeletePrevChar
         }
         (Code::Backspace, Modifiers::ALT) | (Code::Char('w'), Modifiers::CONTROL) => {
-            Ask::DeletePrevWord
+            Edit::DeletePrevWord
         }
-        (Code::Delete, Modifiers::NONE) => Ask::DeleteNextChar,
-        (Code::Delete, Modifiers::CONTROL) => Ask::DeleteNextWord,
-        (Code::Left, Modifiers::NONE) | (Code::Char('b'), Modifiers::CONTROL) => Ask::GoToPrevChar,
+        (Code::Delete, Modifiers::NONE) => Edit::DeleteNextChar,
+        (Code::Delete, Modifiers::CONTROL) => Edit::DeleteNextWord,
+        (Code::Left, Modifiers::NONE) | (Code::Char('b'), Modifiers::CONTROL) => Edit::GoToPrevChar,
         (Code::Left, Modifiers::CONTROL | Modifiers::ALT) | (Code::Char('b'), Modifiers::ALT) => {
-            Ask::GoToPrevWord
+            Edit::GoToPrevWord
         }
-        (Code::Right, Modifiers::NONE) | (Code::Char('f'), Modifiers::CONTROL) => Ask::GoToNextChar,
+        (Code::Right, Modifiers::NONE) | (Code::Char('f'), Modifiers::CONTROL) => {
+            Edit::GoToNextChar
+        }
         (Code::Right, Modifiers::CONTROL | Modifiers::ALT) | (Code::Char('f'), Modifiers::ALT) => {
-            Ask::GoToNextWord
+            Edit::GoToNextWord
         }
-        (Code::Home, Modifiers::NONE) | (Code::Char('a'), Modifiers::CONTROL) => Ask::GoToStart,
-        (Code::End, Modifiers::NONE) | (Code::Char('e'), Modifiers::CONTROL) => Ask::GoToEnd,
-        (Code::Char('u'), Modifiers::CONTROL) => Ask::DeleteLine,
-        (Code::Char('k'), Modifiers::CONTROL) => Ask::DeleteTillEnd,
-        (Code::Char('y'), Modifiers::CONTROL) => Ask::Yank,
-        (Code::Char(c), Modifiers::NONE | Modifiers::SHIFT) => Ask::InsertChar(c),
+        (Code::Home, Modifiers::NONE) | (Code::Char('a'), Modifiers::CONTROL) => Edit::GoToStart,
+        (Code::End, Modifiers::NONE) | (Code::Char('e'), Modifiers::CONTROL) => Edit::GoToEnd,
+        (Code::Char('u'), Modifiers::CONTROL) => Edit::DeleteLine,
+        (Code::Char('k'), Modifiers::CONTROL) => Edit::DeleteTillEnd,
+        (Code::Char('y'), Modifiers::CONTROL) => Edit::Yank,
+        (Code::Char(c), Modifiers::NONE | Modifiers::SHIFT) => Edit::InsertChar(c),
         // Insert a character that arrives with both Ctrl and Alt, because that is how some
         // keyboards report the `AltGr` key.
         (Code::Char(c), held) if held == (Modifiers { alt: true, ..Modifiers::CONTROL }) => {
-            Ask::InsertChar(c)
+            Edit::InsertChar(c)
         }
         _ => return None,
     })

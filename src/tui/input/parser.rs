@@ -3,11 +3,16 @@
 //! The Escape byte is both a key and the prefix of arrow keys, mouse events, pastes and terminal
 //! responses. Only timing distinguishes them: a sequence that is still incomplete when input goes
 //! idle is treated as individual key presses.
+//!
+//! The caller passes bytes to `read` as they arrive. While `waits` returns true, it also runs a
+//! short timer, and calls `silence` if that expires. A *bracketed paste* is pasted text that the
+//! terminal wraps in a start and an end marker.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 
-use super::classify_escape_sequence;
-use super::classify_escape_sequence::{Classification, ESCAPE};
+use super::classify_escape_sequence::{
+    Classification, ESCAPE, INTERRUPT, classify, is_one_key, is_truncated,
+};
 use super::keymap::Keymap;
 
 /// Maximum number of bytes buffered for a sequence. Only terminal responses are longer, and their
@@ -27,7 +32,7 @@ pub struct Parser {
     keymap: Keymap,
     /// The bytes of an incomplete sequence.
     pending: Vec<u8>,
-    pasted: Option<Paste>,
+    paste: Option<Paste>,
 }
 
 /// A paste in progress.
@@ -42,44 +47,49 @@ struct Paste {
 impl Parser {
     /// Creates a parser. The keymap determines which Alt combinations are recognised.
     pub fn new(keymap: Keymap) -> Parser {
-        Parser { keymap, pending: Vec::new(), pasted: None }
+        Parser { keymap, pending: Vec::new(), paste: None }
     }
 
     /// Consumes bytes, which may be split anywhere, and appends the completed events.
     pub fn read(&mut self, bytes: &[u8], events: &mut Vec<Event>) {
         for byte in bytes {
-            if let Some(paste) = &mut self.pasted {
-                if paste.push(*byte) {
-                    let text = self.pasted.take().map(|paste| paste.text).unwrap_or_default();
-                    events.push(paste_event(&text));
-                }
-                continue;
+            self.read_byte(*byte, events);
+        }
+    }
+
+    fn read_byte(&mut self, byte: u8, events: &mut Vec<Event>) {
+        if let Some(paste) = &mut self.paste {
+            let is_complete = paste.push(byte);
+            if is_complete {
+                events.push(paste_event(&paste.text));
+                self.paste = None;
             }
-            self.pending.push(*byte);
-            match classify_escape_sequence::classify(&self.pending) {
-                Classification::Unfinished => self.truncate_response(),
-                Classification::Done(event) => {
-                    self.pending.clear();
-                    events.extend(event);
-                }
-                Classification::Paste => {
-                    self.pending.clear();
-                    self.pasted = Some(Paste::default());
-                }
-                Classification::Keys => self.take_as_typed(events),
+            return;
+        }
+
+        self.pending.push(byte);
+        match classify(&self.pending) {
+            Classification::Unfinished => self.truncate_response(),
+            Classification::Done(event) => {
+                self.pending.clear();
+                events.extend(event);
             }
+            Classification::Paste => {
+                self.pending.clear();
+                self.paste = Some(Paste::default());
+            }
+            Classification::Keys => self.take_as_typed(events),
         }
     }
 
     /// Returns whether buffered input is waiting for more bytes or for the idle timeout.
     pub fn waits(&self) -> bool {
-        let in_paste = |paste: &Paste| paste.len_when_idle != Some(paste.text.len());
-        !self.pending.is_empty() || self.pasted.as_ref().is_some_and(in_paste)
+        !self.pending.is_empty() || self.paste.as_ref().is_some_and(Paste::has_changed_since_idle)
     }
 
     /// Handles the idle timeout, treating any incomplete sequence as key presses.
     pub fn silence(&mut self, events: &mut Vec<Event>) {
-        self.end_paste(events);
+        self.end_paste_if_interrupted(events);
         while !self.pending.is_empty() {
             self.take_as_typed(events);
         }
@@ -88,27 +98,37 @@ impl Parser {
     /// Emits the buffered bytes as individual key presses. If they are the start of an escape
     /// sequence that the terminal cut short, discards them instead.
     fn take_as_typed(&mut self, events: &mut Vec<Event>) {
-        let mut held = std::mem::take(&mut self.pending);
-        if classify_escape_sequence::is_truncated(&held) {
+        let bytes = std::mem::take(&mut self.pending);
+        if is_truncated(&bytes) {
             // Discard the truncated escape sequence, but keep the control key (such as Ctrl-c) that
-            // interrupted it, if any.
-            let broken_off = held.iter().rposition(u8::is_ascii_control).filter(|at| *at > 0);
-            held.drain(..broken_off.unwrap_or(held.len()));
-            return self.read(&held, events);
+            // interrupted it, if any. The control byte at index 0 is the sequence's own Escape.
+            if let Some(interruption) = bytes.iter().rposition(u8::is_ascii_control)
+                && interruption > 0
+            {
+                self.read(&bytes[interruption..], events);
+            }
+            return;
         }
-        let first = events.len();
-        if held.first() == Some(&ESCAPE) {
+
+        // Emit the first byte if it is Escape, and otherwise drop it as invalid. Parse the other
+        // bytes again, because a valid sequence may start among them.
+        let first_new_event = events.len();
+        if bytes.first() == Some(&ESCAPE) {
             events.push(Event::Key(KeyCode::Esc.into()));
         }
-        self.read(held.get(1..).unwrap_or_default(), events);
-        // The key combination Alt-x arrives as Escape followed by `x`. Merge two such events into
-        // one, but only if the combination is bound to something.
-        if let Some([Event::Key(escape), Event::Key(next)]) = events.get(first..first + 2)
-            && escape.code == KeyCode::Esc
-            && self.is_bound(with_alt(*next))
-        {
-            let key = with_alt(*next);
-            events.splice(first..first + 2, [Event::Key(key)]);
+        self.read(bytes.get(1..).unwrap_or_default(), events);
+        self.merge_alt_combination(events, first_new_event);
+    }
+
+    /// The key combination Alt-x arrives as Escape followed by `x`. Merges two such events at
+    /// `index` into one, but only if the combination is bound to something.
+    fn merge_alt_combination(&self, events: &mut Vec<Event>, index: usize) {
+        let Some([Event::Key(first), Event::Key(second)]) = events.get(index..index + 2) else {
+            return;
+        };
+        let combination = with_alt(*second);
+        if first.code == KeyCode::Esc && self.is_bound(combination) {
+            events.splice(index..index + 2, [Event::Key(combination)]);
         }
     }
 
@@ -120,7 +140,8 @@ impl Parser {
             || self.keymap.is_bound(&key)
     }
 
-    /// Discards the middle of an overlong terminal response.
+    /// Discards the middle of an overlong terminal response. Keeps the last byte, which may be the
+    /// first half of the terminator `ESC \`.
     fn truncate_response(&mut self) {
         if self.pending.len() > SEQUENCE_MAX {
             self.pending.drain(SEQUENCE_HEAD..self.pending.len() - 1);
@@ -130,22 +151,29 @@ impl Parser {
     /// Ends a paste whose end marker never arrived, but only if the user has pressed Ctrl-c, or has
     /// pressed a single key after a pause. A pause alone is not enough: a slow connection can stall
     /// mid-paste, and the remaining text must not run as commands.
-    fn end_paste(&mut self, events: &mut Vec<Event>) {
-        let Some(paste) = &mut self.pasted else { return };
+    fn end_paste_if_interrupted(&mut self, events: &mut Vec<Event>) {
+        let Some(paste) = &mut self.paste else { return };
         let length = paste.text.len();
-        let key_at = match paste.len_when_idle.replace(length) {
-            Some(at) if classify_escape_sequence::is_one_key(&paste.text[at..]) => at,
-            _ if paste.text.ends_with(&[classify_escape_sequence::INTERRUPT]) => length - 1,
+        // Record this pause. The bytes since the previous one may be a key that the user pressed.
+        let len_at_last_pause = paste.len_when_idle.replace(length);
+        let key_start = match len_at_last_pause {
+            Some(start) if is_one_key(&paste.text[start..]) => start,
+            _ if paste.text.ends_with(&[INTERRUPT]) => length - 1,
             _ => return,
         };
-        let key = paste.text.split_off(key_at);
+
+        let key = paste.text.split_off(key_start);
         events.push(paste_event(&paste.text));
-        self.pasted = None;
+        self.paste = None;
         self.read(&key, events);
     }
 }
 
 impl Paste {
+    fn has_changed_since_idle(&self) -> bool {
+        self.len_when_idle != Some(self.text.len())
+    }
+
     /// Appends a byte to the pasted text. Returns whether it completes the paste's end marker.
     fn push(&mut self, byte: u8) -> bool {
         self.text.push(byte);
@@ -153,6 +181,7 @@ impl Paste {
         if is_complete {
             self.text.truncate(self.text.len() - PASTE_END.len());
         } else if self.text.len() > PASTE_MAX {
+            // Keep the first half, and the last few bytes, which may begin the end marker.
             self.text.drain(PASTE_MAX / 2..PASTE_MAX - PASTE_END.len());
             self.len_when_idle = None;
         }
@@ -173,7 +202,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::tui::input::classify_escape_sequence::INTERRUPT;
 
     fn parser() -> Parser {
         let mut keymap = Keymap::default();

@@ -20,9 +20,10 @@ const GAP_MAX: Duration = Duration::from_millis(5);
 /// The longest gap between key presses once a paste is recognised. A long paste can arrive in
 /// several chunks.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// Maximum time for which key presses are buffered: (while they might still be typing, once they
-/// are recognised as a paste).
-const DELAY_MAX: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+/// Maximum time for which key presses are buffered while they might still be typing.
+const TYPING_DELAY_MAX: Duration = Duration::from_millis(50);
+/// Maximum time for which they are buffered once they are recognised as a paste.
+const PASTE_DELAY_MAX: Duration = Duration::from_secs(5);
 
 /// One unit of input after paste detection: an ordinary event or pasted text.
 #[derive(Debug, PartialEq, Eq)]
@@ -41,21 +42,27 @@ pub(crate) async fn detect_pastes(
     let began = Instant::now();
     let mut splitter = Splitter::default();
     loop {
-        batch.drain(..).for_each(|(at, event)| splitter.push(at, Event::from(&event)));
-        let delay = if splitter.is_burst() { DELAY_MAX.1 } else { DELAY_MAX.0 };
-        let waits = !splitter.text.is_empty() && began.elapsed() < delay;
-        if !waits || !matches!(timeout(splitter.gap_max(), input.next_timed(batch)).await, Ok(1..))
-        {
-            splitter.flush();
-            return splitter.arrivals;
+        for (read_at, event) in batch.drain(..) {
+            splitter.push(read_at, Event::from(&event));
+        }
+
+        let delay_max = if splitter.is_burst() { PASTE_DELAY_MAX } else { TYPING_DELAY_MAX };
+        if splitter.text.is_empty() || began.elapsed() >= delay_max {
+            break;
+        }
+        let new_event_count = timeout(splitter.gap_max(), input.next_timed(batch)).await;
+        if matches!(new_event_count, Ok(0) | Err(_)) {
+            break;
         }
     }
+    splitter.flush();
+    splitter.items
 }
 
 /// Splits events into pasted text and ordinary events.
 #[derive(Default)]
 struct Splitter {
-    arrivals: Vec<InputItem>,
+    items: Vec<InputItem>,
     /// The latest consecutive key presses that produce characters. `text` holds those characters.
     keys: Vec<Event>,
     text: String,
@@ -66,19 +73,23 @@ struct Splitter {
 }
 
 impl Splitter {
-    fn push(&mut self, at: Instant, event: Event) {
+    fn push(&mut self, read_at: Instant, event: Event) {
         if let Some(c) = character(&event) {
-            if self.last_read.replace(at).is_some_and(|last| at - last > self.gap_max()) {
+            let is_after_gap = self.last_read.is_some_and(|last| read_at - last > self.gap_max());
+            if is_after_gap {
                 self.flush();
             }
-            self.non_repeat_chars += usize::from(!self.text.ends_with(c));
+            if !self.text.ends_with(c) {
+                self.non_repeat_chars += 1;
+            }
+            self.last_read = Some(read_at);
             self.text.push(c);
             self.keys.push(event);
         } else if event != Event::Other {
             // `event` is not a character, so it ends any paste in progress. `Event::Other` is
             // ignored instead, because Windows sends one for the release of each pasted key.
             self.flush();
-            self.arrivals.push(InputItem::Event(event));
+            self.items.push(InputItem::Event(event));
         }
     }
 
@@ -91,12 +102,14 @@ impl Splitter {
         if self.is_burst() { PAUSE_MAX } else { GAP_MAX }
     }
 
+    /// Moves the buffered key presses to `items`, as one paste if there are enough of them.
     fn flush(&mut self) {
-        let (keys, text) = (std::mem::take(&mut self.keys), std::mem::take(&mut self.text));
+        let keys = std::mem::take(&mut self.keys);
+        let text = std::mem::take(&mut self.text);
         if self.is_burst() {
-            self.arrivals.push(InputItem::Burst(text));
+            self.items.push(InputItem::Burst(text));
         } else {
-            self.arrivals.extend(keys.into_iter().map(InputItem::Event));
+            self.items.extend(keys.into_iter().map(InputItem::Event));
         }
         self.non_repeat_chars = 0;
     }
@@ -132,7 +145,7 @@ mod tests {
             }
         }
         splitter.flush();
-        splitter.arrivals
+        splitter.items
     }
 
     fn keys(text: &str) -> Vec<InputItem> {

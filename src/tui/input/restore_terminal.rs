@@ -23,7 +23,8 @@ pub(crate) static IS_RAW_MODE: AtomicBool = AtomicBool::new(false);
 static HAS_MOUSE: AtomicBool = AtomicBool::new(false);
 
 /// Enables mouse reporting for clicks and drags only. crossterm's own command also reports every
-/// movement, which is not needed.
+/// movement, which is not needed. Modes 1000 and 1002 report clicks and drags, and 1015 and 1006
+/// select the rxvt and SGR encodings.
 #[cfg(unix)]
 const ENABLE_MOUSE: Print<&str> = Print("\x1b[?1000h\x1b[?1002h\x1b[?1015h\x1b[?1006h");
 #[cfg(not(unix))]
@@ -31,11 +32,14 @@ const ENABLE_MOUSE: EnableMouseCapture = EnableMouseCapture;
 
 /// Captures the mouse, or releases it so that the terminal can select text.
 pub(crate) fn set_mouse_capture(out: &mut impl Write, capture: bool) -> io::Result<()> {
-    match (HAS_MOUSE.swap(capture, Ordering::Relaxed), capture) {
-        (_, true) => execute!(out, ENABLE_MOUSE),
-        (true, false) => execute!(out, DisableMouseCapture),
+    let was_captured = HAS_MOUSE.swap(capture, Ordering::Relaxed);
+    if capture {
+        execute!(out, ENABLE_MOUSE)
+    } else if was_captured {
+        execute!(out, DisableMouseCapture)
+    } else {
         // On Windows, crossterm fails to release a mouse that it has never captured.
-        (false, false) => Ok(()),
+        Ok(())
     }
 }
 
@@ -87,7 +91,8 @@ mod tests {
             let mut terminal = Refusing(refused, String::new());
             set_mouse_capture(&mut terminal, true).expect("only another sequence is refused");
             reset_modes(&mut terminal);
-            let missing: Vec<_> = steps.into_iter().filter(|it| !terminal.1.contains(it)).collect();
+            let missing: Vec<_> =
+                steps.into_iter().filter(|step| !terminal.1.contains(step)).collect();
             assert_eq!(missing, [refused]);
         }
     }

@@ -1,4 +1,8 @@
 //! The thread that reads the terminal, on Unix.
+//!
+//! The thread waits for bytes, parses them, and sends the events to the UI through a bounded queue.
+//! It never blocks on that queue, so it still sees Ctrl-c if the UI hangs, and then ends the
+//! process itself.
 
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::UnixStream;
@@ -32,7 +36,9 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct Input {
     events: mpsc::Receiver<Vec<TimedEvent>>,
     resized: Signal,
-    _open: UnixStream,
+    /// One end of a socket pair. Dropping it makes the other end readable, which wakes the reader
+    /// thread.
+    _keep_alive: UnixStream,
 }
 
 impl Input {
@@ -42,15 +48,15 @@ impl Input {
     /// Fails if the thread, its socket pair or the resize signal handler cannot be created.
     pub fn open(keymap: &Keymap) -> io::Result<Input> {
         let resized = signal(SignalKind::window_change())?;
-        let (open, closed) = UnixStream::pair()?;
+        let (keep_alive, drop_signal) = UnixStream::pair()?;
         let (sender, events) = mpsc::channel(BATCHES_MAX);
         let parser = Parser::new(keymap.clone());
         thread::Builder::new().name("input".to_owned()).spawn(move || {
-            let ended = listen(parser, &sender, &closed);
+            let reason = listen(parser, &sender, &drop_signal);
             drop(sender);
-            force_exit_if_stuck(&ended, &closed);
+            force_exit_if_stuck(&reason, &drop_signal);
         })?;
-        Ok(Input { events, resized, _open: open })
+        Ok(Input { events, resized, _keep_alive: keep_alive })
     }
 
     /// Appends the events that have been read, without waiting for any.
@@ -94,46 +100,62 @@ enum StopReason {
 fn listen(
     mut parser: Parser,
     sender: &mpsc::Sender<Vec<TimedEvent>>,
-    closed: &UnixStream,
+    drop_signal: &UnixStream,
 ) -> StopReason {
     let terminal = io::stdin();
     let mut bytes = [0; EVENTS_MAX];
     let mut events = Vec::new();
     loop {
+        // Time out only if the parser holds bytes that may be an incomplete sequence.
         let pause = parser.waits().then_some(PAUSE_MAX);
-        match wait_readable([terminal.as_fd(), closed.as_fd()], pause) {
-            Err(_) => return StopReason::Exit(HANGUP_EXIT_CODE),
-            Ok([_, true]) => return StopReason::InputDropped,
-            Ok([false, false]) => parser.silence(&mut events),
-            Ok([true, false]) => match nix::unistd::read(&terminal, &mut bytes) {
-                Ok(0) => return StopReason::Exit(HANGUP_EXIT_CODE),
-                Ok(count) => parser.read(&bytes[..count], &mut events),
+        let readable = wait_readable([terminal.as_fd(), drop_signal.as_fd()], pause);
+        let Ok([has_input, is_dropped]) = readable else {
+            return StopReason::Exit(HANGUP_EXIT_CODE);
+        };
+        if is_dropped {
+            return StopReason::InputDropped;
+        }
+
+        if has_input {
+            match nix::unistd::read(&terminal, &mut bytes) {
                 Err(Errno::EINTR | Errno::EAGAIN) => {}
-                Err(_) => return StopReason::Exit(HANGUP_EXIT_CODE),
-            },
+                Ok(0) | Err(_) => return StopReason::Exit(HANGUP_EXIT_CODE),
+                Ok(count) => parser.read(&bytes[..count], &mut events),
+            }
+        } else {
+            parser.silence(&mut events);
         }
-        let interrupt = events.iter().position(is_interrupt);
-        events.truncate(interrupt.map_or(usize::MAX, |at| at + 1));
-        let now = Instant::now();
-        let batch: Vec<_> = events.drain(..).map(|event| (now, event)).collect();
-        // Drop these key events if the queue to the UI is nearly full. Its last slot is reserved so
-        // that Ctrl-c always gets through.
-        if !batch.is_empty() && (interrupt.is_some() || sender.capacity() > 1) {
-            let _ = sender.try_send(batch);
-        }
-        if interrupt.is_some() {
+
+        if let Some(interrupt) = events.iter().position(is_interrupt) {
+            events.truncate(interrupt + 1);
+            let _ = sender.try_send(drain_timed(&mut events));
             return StopReason::Exit(0);
+        }
+        // Drop these events if the queue to the UI is nearly full. Its last slot is reserved so
+        // that Ctrl-c always gets through.
+        let batch = drain_timed(&mut events);
+        if !batch.is_empty() && sender.capacity() > 1 {
+            let _ = sender.try_send(batch);
         }
     }
 }
 
+/// Empties `events`, and pairs each with the current time.
+fn drain_timed(events: &mut Vec<Event>) -> Vec<TimedEvent> {
+    let now = Instant::now();
+    events.drain(..).map(|event| (now, event)).collect()
+}
+
 /// Waits until a file is readable or `pause` has elapsed. Waits indefinitely if `pause` is `None`.
+/// Returns whether each file is readable.
 ///
 /// Uses `select`, because `poll` does not support terminals on macOS.
 fn wait_readable(files: [BorrowedFd<'_>; 2], pause: Option<Duration>) -> io::Result<[bool; 2]> {
     loop {
         let mut readable = FdSet::new();
-        files.iter().for_each(|file| readable.insert(*file));
+        for file in files {
+            readable.insert(file);
+        }
         let mut timeout = pause.map(|pause| TimeVal::microseconds(pause.as_micros() as i64));
         match select(None, &mut readable, None, None, &mut timeout) {
             Ok(_) => return Ok(files.map(|file| readable.contains(file))),
@@ -150,11 +172,12 @@ fn is_interrupt(event: &Event) -> bool {
 
 /// Waits up to `EXIT_TIMEOUT` for the program to exit after Ctrl-c or a terminal hang-up. If it has
 /// not, restores the terminal and exits the process.
-fn force_exit_if_stuck(ended: &StopReason, closed: &UnixStream) {
-    let StopReason::Exit(code) = ended else { return };
-    let has_ended =
-        wait_readable([closed.as_fd(); 2], Some(EXIT_TIMEOUT)).is_ok_and(|[ended, _]| ended);
-    if !has_ended {
+fn force_exit_if_stuck(reason: &StopReason, drop_signal: &UnixStream) {
+    let StopReason::Exit(code) = reason else { return };
+    // A clean exit drops the `Input`. `wait_readable` takes two files, so pass the one twice.
+    let readable = wait_readable([drop_signal.as_fd(); 2], Some(EXIT_TIMEOUT));
+    let is_input_dropped = readable.is_ok_and(|[is_readable, _]| is_readable);
+    if !is_input_dropped {
         // Lock stdout so that no frame is drawn after the terminal is restored.
         let _lock = io::stdout().lock();
         restore_terminal::restore();

@@ -1,4 +1,11 @@
 //! Advances the cause analysis and the search for a fix between frames, and keeps their results.
+//!
+//! A *finding* is an error or a violation that a property checker reports. When the user asks why
+//! one happened, a `CauseAnalysis` (`Lab::inquiry`) reruns the run without its faults. The result
+//! is a *chain* from fault to failure, and a *brief*, which is the chain in a few sentences. A
+//! `RemedySearch` (`Lab::helps`) then looks for a change that prevents the finding.
+//!
+//! Separately, *attribution* uses reruns during playback to mark which faults are causes.
 
 use super::Lab;
 use super::explained::Explained;
@@ -9,7 +16,7 @@ use crate::oracles::{Finding, Severity};
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;
 
-/// The same for the reruns that share a frame with playback.
+/// The same for attribution, whose reruns share a frame with playback.
 const ATTRIBUTION_SLICE: u64 = 64;
 
 /// Maximum number of explanations (causal chains from fault to failure) that are cached.
@@ -24,7 +31,8 @@ impl Lab {
     /// Starts searching for a change that would have prevented `finding`, an error or failure whose
     /// causes have been analysed.
     pub(in crate::tui) fn search_for_fix(&mut self, finding: &Finding) {
-        // A task of the course has named the defence, and the search might prefer a partial one.
+        // Do not search after a solved task of the course. The task has named the defence already,
+        // and the search might recommend a partial one instead.
         if self.has_reached_goal() {
             return;
         }
@@ -35,6 +43,7 @@ impl Lab {
     /// Returns whether the latest explanation is still current, and found nothing to fix.
     pub(crate) fn has_nothing_to_fix(&self) -> bool {
         let Some(finding) = self.finding_in_question() else { return true };
+        // A deviation is an error that the protocol tolerates.
         if finding.grade == Severity::Deviation {
             return true;
         }
@@ -44,7 +53,8 @@ impl Lab {
 
     /// Works on the reruns that mark the causes.
     pub(super) fn advance_attribution(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        // One slice is done even in a full frame, or playback at full speed would starve the reruns.
+        // One slice is done even in a full frame, or playback at full speed would starve the
+        // reruns.
         while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
             self.limits.attribution_events -= ATTRIBUTION_SLICE;
             self.attribution.work(&self.session, ATTRIBUTION_SLICE);
@@ -71,6 +81,7 @@ impl Lab {
         let finding = chain.finding.clone();
         self.cache_chain(chain);
 
+        // Rewrite the brief only if there is none yet, or the analysis has made progress.
         let has_brief = self.why.briefs.iter().any(|brief| brief.finding == finding);
         if is_complete || !has_brief || analysis.progress().done != done_before {
             self.update_briefs(&analysis, &finding);
@@ -139,6 +150,7 @@ impl Lab {
         self.search_for_fix(finding);
     }
 
+    /// Returns whether the cached explanations were made for the run's current time and history.
     pub(in crate::tui) fn is_explained_here(&self) -> bool {
         self.why.moment == Some((self.session.clock(), self.session.digest()))
     }

@@ -1,8 +1,15 @@
-//! One attempt at a task of the course.
+//! One attempt at a task of the course, in which the learner injects a fault to reach a goal.
 //!
-//! The lab plays the learner's fault as it plays any other. Meanwhile a copy of the run goes ahead
-//! to the goal. If it gets there, the walkthrough runs on until then, and otherwise it is cut short. Only
-//! then does the screen give the result. All real times are in microseconds.
+//! The lab plays the learner's fault as it plays any other. A *walkthrough* is the two to four key
+//! events (*steps*) that follow a fault or a repair, and a *verdict* on the outcome. Meanwhile, a
+//! copy of the run (the *lookahead*) goes ahead to see whether the goal will be reached. If so, the
+//! walkthrough runs on until then, and otherwise it is cut short. Only then does the screen give
+//! the result, which is one of the last three `Phase`s.
+//!
+//! The course's first task has no walkthrough on the screen. It plays *frames* instead, which are
+//! pictures in the style of the first lesson, recorded from the finished run.
+//!
+//! All real times are in microseconds.
 
 use super::clock::{STEPS_PER_SLICE, Stride};
 use super::{Lab, Pacing, course_task};
@@ -22,7 +29,8 @@ const MISS_US: u64 = 6_000_000;
 const SHORTEST_US: u64 = 4_000_000;
 /// The time in which a hurried attempt plays to its end.
 const HURRY_US: u64 = 1_500_000;
-/// No sentence leads the eye through the first task's frames, so they are slower than a lesson's.
+/// How many times slower than a lesson's the first task's frames play. They have no sentences to
+/// guide the learner.
 const FRAMES_SLOWDOWN: u64 = 2;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,6 +51,7 @@ pub(crate) struct Attempt {
     /// The index of the lesson's step that this is an attempt at.
     step: usize,
     lookahead: Option<Box<Lookahead>>,
+    /// The lookahead's result, once it has one.
     outlook: Option<Outlook>,
     /// The time of the learner's latest command.
     acted_at: Instant,
@@ -56,7 +65,7 @@ pub(crate) struct Attempt {
     pub unmet: Option<Predicate>,
     /// The sentence on what the latest fault has done instead.
     pub effect: String,
-    /// The pictures that the first task has in place of the lab's.
+    /// The first task's frames. Empty in every other task.
     pub frames: Vec<Picture>,
 }
 
@@ -86,12 +95,13 @@ impl Attempt {
     }
 }
 
-/// Chooses which part of a missed goal the result names. The screen must confirm it, so it should be
-/// `unmet_now` too. A condition that the fault has broken says more than a missing event.
+/// Chooses which part of a missed goal the result names. Prefers a part that is also in
+/// `unmet_now`, so that the screen confirms it. Among those, prefers a prohibition (`Not`) that the
+/// fault has broken, which says more than a missing event.
 fn part_to_report(never_met: &[Predicate], unmet_now: &[Predicate]) -> Option<Predicate> {
-    let is_condition = |part: &Predicate| matches!(part, Predicate::Not(_));
+    let is_prohibition = |part: &Predicate| matches!(part, Predicate::Not(_));
     // `false` sorts first.
-    never_met.iter().min_by_key(|part| (!unmet_now.contains(part), !is_condition(part))).cloned()
+    never_met.iter().min_by_key(|part| (!unmet_now.contains(part), !is_prohibition(part))).cloned()
 }
 
 impl Lab {
@@ -107,7 +117,8 @@ impl Lab {
         self.attempt().is_some_and(|attempt| attempt.phase == Phase::Reached)
     }
 
-    /// Goes to the result if the attempt is playing. Until then, a fault may look as if it were contained.
+    /// Goes to the result if the attempt is playing. Until then, a fault may look as if it were
+    /// contained.
     pub(crate) fn finish_playing_attempt(&mut self) {
         if self.attempt().is_some_and(|attempt| attempt.phase == Phase::Playing) {
             self.skip_to_result();
@@ -121,12 +132,14 @@ impl Lab {
         }
     }
 
-    /// Returns whether the lab chooses the subject and the pace, as it does unless a lesson or a talk does.
+    /// Returns whether the lab chooses what to show and how fast. It does in free use and in an
+    /// attempt, but not in other lesson steps or in a talk.
     pub(super) fn sets_own_pace(&self) -> bool {
         self.user_controls_time() || self.attempt().is_some()
     }
 
-    /// Begins an attempt if the lesson has come to a task of the course, and drops that of another step.
+    /// Begins an attempt if the lesson has come to a task of the course, and drops that of another
+    /// step.
     pub(super) fn sync_attempt(&mut self) {
         let Some(exercise) = self.exercise_mut() else { return };
         let step = exercise.tutor().step_index();
@@ -136,7 +149,7 @@ impl Lab {
         }
 
         exercise.attempt = Some(Attempt { step, ..Attempt::default() });
-        exercise.tutor.leave_attempts_to_caller();
+        exercise.tutor.disable_lookahead_and_replacement();
         let is_solved = exercise.tutor().is_closed();
         if !exercise.is_first_task() {
             self.session.name_as_in_lab();
@@ -147,6 +160,7 @@ impl Lab {
         self.mark = None;
         self.record_frames();
 
+        // The task is solved already, so replay the solution from its last command.
         if is_solved {
             self.play_command();
             self.look_ahead_to_goal(&mut || false);
@@ -184,7 +198,7 @@ impl Lab {
         attempt.is_replay = true;
         attempt.played_us = 0;
         attempt.hurried_us = 0;
-        // The first task's frames have the whole run.
+        // Frames are recorded from the whole run, so replaying them needs no rewind.
         if attempt.frames.is_empty() {
             self.seek(Seek::Time(start));
             self.pacing = Pacing::default();
@@ -194,6 +208,7 @@ impl Lab {
         self.refresh();
     }
 
+    /// Records the frames of the run so far, if this is the first task.
     fn record_frames(&mut self) {
         let Some(exercise) = self.leading_exercise() else { return };
         if !exercise.is_first_task() {
@@ -283,11 +298,13 @@ impl Lab {
             self.leave_shots();
             self.pace.catch_up(remaining, real_us_left);
         }
+        // Spread the remaining simulated time evenly over the real time that is left.
         let share_of_tick = Span((remaining.0 * real_us).div_ceil(real_us_left));
         Stride { target: Some(now + share_of_tick), limit: None }
     }
 
-    /// Adds a tick of playback to the attempt, and gives the result if its walkthrough has been told.
+    /// Adds a tick of playback to the attempt, and gives the result if its walkthrough has been
+    /// told.
     pub(super) fn follow_attempt(&mut self, real_us: u64) {
         let Some(attempt) = self.attempt_mut() else { return };
         if attempt.phase != Phase::Playing {
@@ -320,6 +337,7 @@ impl Lab {
         self.attempt_end().is_some_and(|end| self.session.clock() >= end)
     }
 
+    /// Moves the walkthrough's verdict to the time at which the goal is reached, if it will be.
     fn move_verdict_to_goal(&mut self) {
         let Some(attempt) = self.attempt() else { return };
         if self.narration_of_attempt().is_none() {
@@ -327,7 +345,8 @@ impl Lab {
         }
         let verdict_at = match attempt.outlook {
             Some(Outlook::Reaches(goal_time)) => goal_time,
-            // The long wait for a detector's verdict would flatten its chart.
+            // Gossip and failure detectors usually wait longer for a verdict. After a miss, use the
+            // short period, because the long wait would flatten the chart.
             Some(Outlook::Misses(_)) if self.session.facts().acts_over_seconds => {
                 attempt.acted_at + VERDICT_PERIOD
             }

@@ -1,4 +1,11 @@
 //! The text and the keys of a task of the course, in each phase of an attempt.
+//!
+//! In an *attempt*, the learner injects a fault to reach the task's goal. The page states the task
+//! and, after a miss, says what the fault did, which part of the goal is unmet, and a hint:
+//!
+//! ```text
+//! Your fault (...) has done no harm. Not the goal: n1 is still running. <first hint>
+//! ```
 
 use super::Lab;
 use super::attempt::{Attempt, Phase};
@@ -21,8 +28,8 @@ use crate::tui::widgets::assessment_text;
 /// Why commands are refused while an attempt plays.
 pub(super) const WATCH: &str = "watch what the fault does, or press x to skip ahead";
 
-/// Says that a property is not violated. Some violations are a matter of degree, and the picture may
-/// show a little of them.
+/// Says that the property `id` is not violated. Some violations are a matter of degree, so a flat
+/// denial could contradict the picture. Those have a clause of their own.
 fn missing_violation(id: &str) -> String {
     let plain_clauses = [
         (consensus_progress::KIND.property, "the service has not stopped"),
@@ -43,6 +50,7 @@ fn describe_unmet(part: &Predicate) -> String {
     let clause = match part {
         Predicate::Found(id) => missing_violation(id),
         Predicate::Any(parts) if !parts.is_empty() => return describe_unmet(&parts[0]),
+        // The goal forbids something, so say that it has happened.
         Predicate::Not(broken) => match &**broken {
             Predicate::Life { who, is: LifeName::Down } | Predicate::Returned(who) => {
                 format!("{who} has crashed")
@@ -53,6 +61,7 @@ fn describe_unmet(part: &Predicate) -> String {
             Predicate::Fault { is, .. } => format!("the task rules out {is}"),
             other => other.to_string(),
         },
+        // The goal requires something, so say that it has not happened.
         Predicate::Leads(_) => "no other node has become the leader".to_owned(),
         Predicate::Stage { is: StageName::Healed, .. } => "this fault does not end".to_owned(),
         Predicate::Fault { .. } => "this is another fault than the task asks for".to_owned(),
@@ -80,6 +89,7 @@ impl Lab {
     pub(super) fn effect_of_attempt(&self) -> String {
         let run = Assessment::with_scene(&self.session, &self.scene);
         let Some(latest) = run.faults.last() else { return String::new() };
+        // The first task comes before terms such as error and failure are taught.
         if self.leading_exercise().is_some_and(LessonController::is_first_task) {
             return String::new();
         }

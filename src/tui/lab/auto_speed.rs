@@ -51,8 +51,9 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
         return RecommendedSpeed::Slow("an election");
     }
 
-    let is_leaderless = lab.leader().is_none() && !event_glyphs::are_equals(&lab.scene.nodes);
-    if is_leaderless && are_nodes_silent(&lab.scene) {
+    // A protocol whose nodes are all equals never has a leader, so it is not waiting for one.
+    let lacks_leader = lab.leader().is_none() && !event_glyphs::are_equals(&lab.scene.nodes);
+    if lacks_leader && are_nodes_silent(&lab.scene) {
         RecommendedSpeed::Hurry
     } else {
         RecommendedSpeed::Steady

@@ -1,4 +1,11 @@
-//! The run with other settings: opening it as a comparison, and going on in it.
+//! Copies of the open run with other settings, or with a fix.
+//!
+//! A copy is either shown beside the open run as a comparison, or replaces it as a new `Lab`, which
+//! keeps the earlier run for Esc to return to.
+//!
+//! Some runs follow a *script*, whose lines (*sentences*) deliver messages and fire timers. The
+//! `Director` carries them out, and a line *misses*, or is *idle*, if it finds nothing to act on. A
+//! script can hide what a change does, so `script_warning` tells the user when that happens.
 
 use super::Lab;
 use super::incident_player::SeekTarget;
@@ -16,7 +23,7 @@ use crate::sim::script::Sentence;
 use crate::sim::{Instant, Span};
 
 /// How long before its fault the run with a fix begins to play.
-const LEAD: Span = Span::millis(20);
+const LEAD_BEFORE_CAUSE: Span = Span::millis(20);
 
 /// Where a run comes from, if it is a changed copy of another.
 #[derive(Debug, Default)]
@@ -120,7 +127,8 @@ impl Lab {
         let mut session =
             fix.start(&for_rerun(original), original.custom_protocol(), original.seed())?;
 
-        // Skip past the sentences that the user has typed. A file's script is left for them to play.
+        // Skip past the sentences that the user has typed. A file's script is left for them to
+        // play.
         let last_sentence =
             original.commands().iter().rfind(|(_, command)| command.sentence().is_some());
         if let Some((sentence_at, _)) = last_sentence {
@@ -131,11 +139,12 @@ impl Lab {
         let mut lab = Lab::new(session, self.name.clone());
         lab.running = !lab.is_in_manual_mode();
         lab.lineage.scenario = self.changed_scenario_for_restart(fix);
+        // Unless a script or the user drives the run, skip ahead to just before the blamed fault.
         if !original.scenario().is_scripted()
             && !lab.is_in_manual_mode()
             && let Some(cause) = self.first_cause()
         {
-            let before_cause = Instant(cause.at.0.saturating_sub(LEAD.0));
+            let before_cause = Instant(cause.at.0.saturating_sub(LEAD_BEFORE_CAUSE.0));
             if before_cause > lab.session.clock() {
                 lab.jump = Some(before_cause);
             }
@@ -230,6 +239,7 @@ impl Lab {
         let other_scenario = self.comparison()?.session().scenario();
         let mut settings = overrides::settings(text).flat_map(overrides::parts);
         let sets_duration = settings.any(|(_, value)| is_duration_or_range(value));
+        // A timer has changed only if a duration was set, and it is a setting of the protocol.
         if !sets_duration || other_scenario.protocol == self.session.scenario().protocol {
             return None;
         }
@@ -253,7 +263,8 @@ impl Lab {
         let other_run = self.comparison()?.session();
         let director = other_run.director()?;
 
-        // A rule may still get its message while others are in flight.
+        // While messages are in flight, a line that waits for one may yet act. Until then, count
+        // only the lines that have missed for certain.
         let is_settled = director.is_quiet() || director.clock == Clock::Running;
         let misses: Vec<_> =
             if is_settled { director.idle_lines().collect() } else { director.misses.clone() };
@@ -278,7 +289,7 @@ fn is_duration_or_range(value: &str) -> bool {
 }
 
 fn fires_node_timer(sentence: &Sentence) -> bool {
-    matches!(sentence, Sentence::Fire { who, .. } if who.is_node())
+    matches!(sentence, Sentence::Fire { owner, .. } if owner.is_node())
 }
 
 fn sentence_of_line(director: &Director, line: usize) -> Option<&Sentence> {

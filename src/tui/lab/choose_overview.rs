@@ -1,5 +1,7 @@
 //! Chooses what the overview shows: the run alone, a side-by-side comparison, the runs of a lesson,
 //! or the point of view of one node, client or monitor.
+//!
+//! Runs that are shown side by side each get a `Lane`. In a lesson's figure, each gets a `Panel`.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -11,6 +13,7 @@ use super::{Lab, TalkRuns};
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::oracles::Finding;
+use crate::oracles::client_harm::Period;
 use crate::sim::{Address, Instant, Span, WorldSnapshot};
 use crate::tui::overview;
 use crate::tui::overview::contrast::{Contrast, Runs};
@@ -22,8 +25,12 @@ use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, ViewOptions};
 use crate::tui::widgets::key_row::KeySpot;
 
-/// The least length of a chart in a task of the course. A fixed one does not give the result away.
+/// The shortest time axis of a chart in a task of the course. It is fixed, so that its length does
+/// not give the result away.
 const TASK_PERIOD: Span = Span::secs(8);
+
+/// The columns of a lane that its name must leave free.
+const NAME_MARGIN: usize = 2;
 
 /// The node, client or monitor whose point of view the screen shows. The screen then hides
 /// everything that this observer cannot know.
@@ -62,7 +69,7 @@ impl Lab {
             && !in_lesson
     }
 
-    /// Returns whether the lab's first picture is shown, with nothing in its place.
+    /// Returns whether the cluster diagram of this run alone is shown, in its true state.
     pub(crate) fn shows_only_overview(&self) -> bool {
         let is_alone = !self.is_comparing() && self.viewpoint().is_none();
         is_alone && !self.details && self.picture == overview::Picture::Cluster
@@ -80,7 +87,8 @@ impl Lab {
         self.event = None;
     }
 
-    /// Summarises the run with the marks of its causes, and the times for which its messages stay.
+    /// Summarises the run for drawing. Adds which faults are blamed, and the playback history that
+    /// decides how long a message stays on the screen.
     pub(crate) fn playing_summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
         let mut summary = self.summary(run).with_blames(self.blames());
         summary.playback = Some(&self.pacing.playback);
@@ -175,14 +183,14 @@ fn comparison_caption(lab: &Lab, run: &RunView<'_>, comparison: &ComparisonView)
 /// Returns the first of a run's names that fits above its half of `area`.
 fn fitting_name(names: &[String], area: Rect) -> Option<&str> {
     let lane_width = usize::from(area.width / 2);
-    names.iter().map(String::as_str).find(|name| name.width() + 2 <= lane_width)
+    names.iter().map(String::as_str).find(|name| name.width() + NAME_MARGIN <= lane_width)
 }
 
 fn compared_summaries<'a>(lab: &Lab, lanes: &'a [Lane<'a>; 2]) -> [RunSummary<'a>; 2] {
     let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
     lab.narrow_to_subject(&mut summaries);
     for summary in &mut summaries {
-        summary.is_judged = lab.gives_verdict();
+        summary.shows_due_verdict = lab.gives_verdict();
     }
     summaries
 }
@@ -317,11 +325,11 @@ fn figure_runs<'a>(
 }
 
 /// Returns the start and the end of the time axis in a figure's charts.
-fn chart_period(lab: &Lab, lesson: &LessonController, now: Instant) -> (Instant, Instant) {
+fn chart_period(lab: &Lab, lesson: &LessonController, now: Instant) -> Period {
     let start = lesson.tutor().period_start();
     let end = lesson.tutor().due().unwrap_or(now);
     let min_length = if lab.attempt().is_some() { TASK_PERIOD } else { Span::secs(1) };
-    (start, end.max(start + min_length))
+    Period { start, end: end.max(start + min_length) }
 }
 
 fn members_except(hidden: &[Address], scene: &WorldSnapshot) -> Vec<Address> {

@@ -1,8 +1,14 @@
-//! The owner of the clock, and one tick of playback under that owner.
+//! Plays one tick. Picks the `ClockOwner`, asks it how far to go (a `Stride`), and simulates that
+//! far.
+//!
+//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
+//! *verdict* on the outcome. The *narrator* plays it. A *shot* is the plan for animating the
+//! messages of one *topic*, such as a request or an election. The *follower* plays shots whenever
+//! there is no walkthrough to play.
 
 use super::{Lab, auto_speed};
 use crate::sim::Instant;
-use crate::sim::script::directive::Cue;
+use crate::sim::script::directive::ScriptLine;
 use crate::tui::overview::side_by_side::CATCH_UP_LAG;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
@@ -13,7 +19,7 @@ pub(super) const STEPS_PER_SLICE: u64 = 256;
 enum ClockOwner {
     /// The user, who delivers each message or plays a script.
     Manual,
-    /// An incident's playhead, which moves over samples that are simulated ahead of it.
+    /// The playback of a real incident, which moves over samples that were simulated in advance.
     IncidentStory,
     /// An incident in a lesson or a talk, which slows down near its events.
     GuidedIncident,
@@ -51,7 +57,8 @@ impl Lab {
             return ClockOwner::Guide;
         }
 
-        // The only decision of a write-once register is made while the cluster starts.
+        // Start-up is normally hurried through. But a protocol that decides only once does so while
+        // the cluster starts, so there it has to be shown.
         let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
         if self.is_attempt_hurrying() {
             ClockOwner::Attempt
@@ -64,8 +71,11 @@ impl Lab {
         }
     }
 
+    /// Plays a tick of `real_us` wall-clock microseconds. Jumps and the background work of
+    /// incidents and comparisons go on even while playback is paused.
     pub(super) fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
-        // The request on an incident's map travels even during a pause.
+        // This comes before the check for a pause, because the request that is animated on an
+        // incident's map finishes its trip even then.
         if self.clock_owner() == ClockOwner::IncidentStory {
             self.play_story(real_us);
         }
@@ -81,6 +91,7 @@ impl Lab {
         self.check_plans();
         let stride = match self.clock_owner() {
             ClockOwner::Manual => return self.play_messages(real_us),
+            // `play_story` has already played this tick.
             ClockOwner::IncidentStory => return,
             ClockOwner::GuidedIncident => self.pace_by_incident(),
             ClockOwner::Guide => {
@@ -161,7 +172,8 @@ impl Lab {
     /// Returns the first time at which a talk, a recording, an attempt or a script stops the clock.
     fn next_pause(&self) -> Option<Instant> {
         let now = self.session.clock();
-        let next_sentence = self.session.next_input().filter(|next| Cue::of(&next.input).is_some());
+        let next_sentence =
+            self.session.next_input().filter(|next| ScriptLine::from_input(&next.input).is_some());
         let pauses = [
             self.talk_bounds().and_then(|bounds| bounds.until),
             self.limits.horizon,

@@ -1,4 +1,15 @@
-//! Opens a comparison on the subject, and judges both runs once its fault has had time to act.
+//! Opens a comparison of the run with a changed copy, the *other run*, and contrasts their
+//! outcomes.
+//!
+//! `open_comparison` starts the other run. If the latest fault's walkthrough is over, or the lab
+//! suggested the comparison, both runs skip to a time by which the fault has had its effect, and
+//! pause. There they are *judged*: `judge_comparison` builds a `Contrast` of the event that decided
+//! this run's outcome and its counterpart in the other. Otherwise, both just play side by side.
+//!
+//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
+//! *verdict* on the outcome. A *finding* is an error or a violation that a property checker
+//! reports. The *subject* is what the lab is explaining: the latest walkthrough, and the finding
+//! that the *headline* (the status above the cluster) names.
 
 use super::Lab;
 use super::comparison_run::ComparisonView;
@@ -12,11 +23,11 @@ use crate::narration::lab_experiments::Comparison;
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::{
-    Fact, Link, Measure, Moment, Occasion, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
+    Fact, FaultChange, Link, Measure, Moment, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
 };
 use crate::oracles::Finding;
 use crate::sim::Instant;
-use crate::tui::overview::contrast::{Contrast, Shift, Side, results};
+use crate::tui::overview::contrast::{Contrast, FaultDifference, Side, results};
 use crate::tui::overview::summary::RunSummary;
 
 /// What the open comparison is about.
@@ -27,8 +38,9 @@ pub(in crate::tui) struct Compared {
     pub since: Instant,
     /// Whether the other run has the subject's fault too.
     shares_fault: bool,
+    /// Set if this is the comparison that the lab suggested for the latest fault.
     suggestion: Option<&'static Comparison>,
-    /// Where the runs are judged.
+    /// Where the runs are judged. `None` if they just play side by side.
     due: Option<RunPoint>,
     /// Whether the run plays on when a comparison that has paused it is closed.
     resumes: bool,
@@ -39,7 +51,7 @@ pub(in crate::tui) struct Compared {
     pub this_run_names: Vec<String>,
     /// The same for the other run.
     pub other_names: Vec<String>,
-    /// The number that the user can nudge.
+    /// The changed number, which the user can step up or down.
     pub dial: Option<Dial>,
     /// Whether the other run has been too slow to reach this one.
     pub is_catching_up: bool,
@@ -84,10 +96,10 @@ const fn change_of(variant: &RunVariant) -> Option<&Change> {
 /// Returns a run as it was when a fault was healed by hand, which ended the fault's walkthrough.
 fn until_repair(session: &Session, fault: &Fault) -> Session {
     let mut rewound = session.clone();
-    if let Some((_, healed_at)) = session.fault_history(fault.id).healed
+    if let Some(healed) = session.fault_history(fault.id).healed
         && lasts(&fault.spec).is_none()
     {
-        let before_healing = Instant(healed_at.0.saturating_sub(1));
+        let before_healing = Instant(healed.at.0.saturating_sub(1));
         rewound.seek(Seek::Time(before_healing.max(fault.at)));
     }
     rewound
@@ -156,7 +168,8 @@ impl Lab {
         Some(())
     }
 
-    /// Decides what a new comparison is about, from when its runs are counted, and when they are judged.
+    /// Decides what a new comparison is about, from when its runs are counted, and when they are
+    /// judged.
     fn plan_comparison(
         &self,
         run: &Assessment<'_>,
@@ -169,6 +182,8 @@ impl Lab {
         let latest_fault = run.faults.last().map(|latest| &latest.fault);
         let removed_fault = self.fault_removed_by(variant);
         let removed_so_far = removed_fault.as_ref().filter(|fault| fault.at <= run.now);
+        // Count from the fault that the other run lacks. Failing that, judged runs count from the
+        // latest fault, and others from their start.
         let compared_fault =
             if judged_at.is_some() { removed_so_far.or(latest_fault) } else { removed_so_far };
 
@@ -217,8 +232,8 @@ impl Lab {
         }
     }
 
-    /// Returns when the two runs can be judged. A comparison that is opened before the walkthrough's end is
-    /// for watching both runs play, and has no such time.
+    /// Returns when the two runs can be judged. A comparison that is opened before the
+    /// walkthrough's end is for watching both runs play, and has no such time.
     fn judging_time(
         &self,
         run: &Assessment<'_>,
@@ -231,8 +246,8 @@ impl Lab {
         }
 
         // A timed fault has done the most harm just before it ends.
-        let until_worst =
-            lasts(&fault.spec).map_or(VERDICT_PERIOD, |length| length - self.session.hop());
+        let until_worst = lasts(&fault.spec)
+            .map_or(VERDICT_PERIOD, |length| length - self.session.usual_message_delay());
         let period = until_worst.max(VERDICT_PERIOD);
         let judged_at = match suggestion {
             Some(suggestion) => suggestion.start_of(fault.at) + period.max(suggestion.period),
@@ -254,7 +269,7 @@ impl Lab {
             self.running = true;
         }
         if compared.suggestion.is_some() {
-            // The next class is tried on the leader again.
+            // Forget the last target, so that the next fault class is tried on the leader again.
             self.mark = None;
         }
         true
@@ -317,20 +332,27 @@ impl Lab {
     }
 
     /// Returns whether the other run gets `fault` later, or gets a fault at other nodes.
-    fn shift_in_other_run(&self, comparison: &ComparisonView, fault: &Fault) -> Option<Shift> {
+    fn shift_in_other_run(
+        &self,
+        comparison: &ComparisonView,
+        fault: &Fault,
+    ) -> Option<FaultDifference> {
         if let Some(suggestion) = self.compared.suggestion
             && suggestion.start_of(fault.at) > fault.at
         {
-            return Some(Shift::Later(fault.id));
+            return Some(FaultDifference::Later(fault.id));
         }
         let (retargeted_fault, _) = comparison.twin.retargeted(&self.session)?;
-        Some(Shift::OtherNodes(retargeted_fault))
+        Some(FaultDifference::OtherNodes(retargeted_fault))
     }
 
+    /// Chooses the moment that shows how `fault` turned out: the walkthrough's deciding step, or
+    /// else the subject's finding, or else the present.
     fn deciding_moment(&self, run: &Assessment<'_>, fault: &Fault) -> Moment {
         let walkthrough = self.played_walkthrough_of(fault);
 
-        // If the leader was replaced first, the steps lack the retry that the defence is about.
+        // A defence against repeated work is about a retried request. The steps lack that retry if
+        // the leader was replaced first, so look for it in the trace.
         let measure = self.compared.suggestion.and_then(|defence| defence.measure);
         let shows_duplicate =
             walkthrough.events.iter().any(|step| step.fact == Fact::RecognisesDuplicate);
@@ -354,10 +376,10 @@ impl Lab {
         }
     }
 
-    /// Returns a fault's walkthrough, with only the steps that the run has reached. The user may have
-    /// compared before the last step, or after a repair, which has a walkthrough of its own.
+    /// Returns a fault's walkthrough, with only the steps that the run has reached. The user may
+    /// have compared before the last step, or after a repair, which has a walkthrough of its own.
     fn played_walkthrough_of(&self, fault: &Fault) -> Walkthrough {
-        let occasion = Occasion { fault: fault.clone(), at: fault.at, is_repair: false };
+        let occasion = FaultChange { fault: fault.clone(), at: fault.at, is_repair: false };
         let mut walkthrough = match &self.pacing.narrator.narration {
             Some(narration) if narration.walkthrough.occasion == occasion => {
                 narration.walkthrough.clone()

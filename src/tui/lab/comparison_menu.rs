@@ -9,9 +9,8 @@ use crate::lab::session::same_targets::for_rerun;
 use crate::lab::what_if::relevance::{self, Prerequisite};
 use crate::lab::what_if::{numbers, settings::Settings};
 use crate::mechanisms::{SafetyRole, safety_role};
-use crate::sim::collections::Sort;
 
-/// The most faults whose strengths are listed.
+/// The most faults whose parameters the menu offers to change.
 const FAULTS_MAX: usize = 3;
 
 /// The headings of the menu, in their order.
@@ -54,8 +53,8 @@ impl Group {
     }
 }
 
-/// Returns the start of a setting, such as `nodes=`, if the row still needs the user's value.
-/// `RunVariant` is released, and cannot get a variant for that.
+/// Returns the start of a setting, such as `nodes=`, if the row still needs the user's value. The
+/// trailing `=` marks such a row, because `RunVariant` is public API and cannot get a new variant.
 pub(crate) fn unfinished_setting(variant: &RunVariant) -> Option<&str> {
     match variant {
         RunVariant::Named(_, Change::Setting(text)) if text.ends_with('=') => Some(text),
@@ -114,16 +113,17 @@ impl Lab {
             }
         }
 
-        rows.order_by_key(|(group, _)| *group);
+        rows.sort_by_key(|(group, _)| *group);
         rows
     }
 
-    /// Lists the rows that ask for another value of a number of the scenario, or of one of `faults`.
+    /// Lists the rows that ask for another value of a number of the scenario, or of one of
+    /// `faults`.
     fn number_rows(&self, faults: &[&AssessedFault]) -> Vec<(Group, RunVariant)> {
         let settings = Settings::of(&self.session);
         let newest_faults = &faults[..faults.len().min(FAULTS_MAX)];
         let mut rows = Vec::new();
-        for number in numbers::main(&self.session, newest_faults) {
+        for number in numbers::worth_changing(&self.session, newest_faults) {
             // A fault from a script's line has no settings.
             let Some(setting) = settings.named(&number.path) else { continue };
             let name = format!("with another {} (now {})", number.title, setting.shown());

@@ -1,6 +1,12 @@
-//! What sets the tasks of the course apart from a user's exercises: they offer the faults that the
-//! course has taught so far. Those on the path through the course can be skipped, and the others
-//! are optional. `attempt` plays them all.
+//! What sets the tasks of the course apart from a user's own exercises.
+//!
+//! A task asks the learner to reach a goal by injecting faults, and offers the fault classes that
+//! the course has taught so far. Tasks on the path through the course can be skipped, and the
+//! others are optional. `attempt` plays them all.
+//!
+//! A *finding* is an error or a violation that a property checker reports. A *walkthrough* is the
+//! two to four key events (*steps*) that follow a fault or a repair, and a *verdict* on the
+//! outcome. A lesson's own steps are its `beats`.
 
 use std::sync::LazyLock;
 
@@ -20,8 +26,9 @@ use crate::oracles::progress::metastable;
 use crate::oracles::{Finding, Signal};
 use crate::sim::Instant;
 
-/// The conditions for the first task's error (its server has lost B) and failure (its client has read
-/// A). The first lesson uses Raft's properties for these, but the task's store has no terms or elections.
+/// The conditions that detect the first task's error (its server has lost the write of B) and
+/// failure (its client has read the old value, A). They replace those of the first lesson, which
+/// rely on Raft's terms and elections. The task's store has neither.
 const FIRST_CHAIN: [&str; 2] = ["no lost update; n1.memory = A", "regular"];
 
 /// Lists the faults of a task's first solution.
@@ -59,8 +66,8 @@ pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
 }
 
 impl LessonController {
-    /// Returns the index of the lesson that offers this exercise. A user's own is named by its path,
-    /// so it has none.
+    /// Returns the index of the lesson that offers this exercise. A user's own is named by its
+    /// path, so it has none.
     fn place_in_course(&self) -> Option<usize> {
         lessons::lesson_with_exercise(&self.name)
     }
@@ -93,15 +100,15 @@ impl LessonController {
         }
     }
 
-    /// Returns the premise of the task that follows the current one.
+    /// Returns the premise of the next task, which is its text without the last paragraph.
     pub(super) fn next_premise(&self) -> Option<&str> {
         let (index, _) = self.course_task()?;
         let LessonStep::Do(next) = self.tutor().lesson().beats.get(index + 1)? else { return None };
         next.task.rsplit_once("\n\n").map(|(premise, _)| premise)
     }
 
-    /// Lists the digits of the failure classes that a task offers. Its solution's class is among them,
-    /// because a lesson may use a fault before a later one explains its class.
+    /// Lists the digits of the failure classes that a task offers. Its solution's class is among
+    /// them, because a lesson may use a fault before a later one explains its class.
     pub(crate) fn offered_classes(&self) -> Vec<char> {
         let Some(lesson_index) = self.place_in_course() else { return Vec::new() };
         let Some((_, task)) = self.course_task() else { return Vec::new() };
@@ -138,7 +145,8 @@ impl LessonController {
 }
 
 impl Lab {
-    /// Returns the first finding of the first property that the task's goal names and the run violates.
+    /// Returns the first finding of the first property that the task's goal names and the run
+    /// violates.
     fn goal_finding(&self) -> Option<&Finding> {
         let (_, task) = self.leading_exercise()?.course_task()?;
         let mut parts = vec![&task.goal];
@@ -153,11 +161,12 @@ impl Lab {
         None
     }
 
-    /// Selects the finding that has met the goal, unless the steps that the lab has told lead to it.
+    /// Selects the finding that met the goal, so that the explanation opens on it. If the
+    /// walkthrough's steps lead to that finding, selects nothing, so that it opens on the steps.
     pub(crate) fn select_goal_finding(&mut self) {
         let Some(finding) = self.goal_finding() else { return };
         let is_first_task = self.leading_exercise().is_some_and(LessonController::is_first_task);
-        // The steps of an overload end before it has outlasted its fault.
+        // An overload is metastable only once it outlasts its fault, and the steps end before then.
         let is_metastable = properties::is(finding, &[&metastable::KIND]);
         let has_steps = !self.subject().steps().is_empty();
 
@@ -173,7 +182,7 @@ impl Lab {
 
         let first_part_at = self.goal_finding().map_or(goal.at, |finding| finding.at);
         // A step may be told a little after its event.
-        let latest_step_at = first_part_at + self.session.hop();
+        let latest_step_at = first_part_at + self.session.usual_message_delay();
         let recap = self.why.questions.open_recap();
         self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(latest_step_at));
     }

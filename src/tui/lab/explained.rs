@@ -1,10 +1,15 @@
 //! A short explanation with the diagram for each of its sentences, and the user's place in it.
+//!
+//! A `Brief` explains a finding (an error or a violation) in a few sentences. Each has an
+//! `Exhibit`, which names its evidence in the trace. This module collects those records in an
+//! `Excerpt`, and makes a sequence diagram of it in which one record is *pointed* at, or
+//! highlighted.
 
 use super::questions::Questions;
 use crate::causes::{Brief, Exhibit};
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::excerpt::{Excerpt, is_message};
+use crate::lab::trace_queries::excerpt::{Excerpt, Extent, is_message};
 use crate::oracles::Finding;
 use crate::oracles::finding_facts::Request;
 use crate::sim::{Address, EventId, Instant};
@@ -23,7 +28,8 @@ pub(crate) struct Explained {
 pub(crate) struct Explanations {
     pub cursor: WhyCursor,
     pub questions: Questions,
-    /// Whether the screen is to be opened again, once the run or its walkthrough has got far enough.
+    /// Whether the screen is to be opened again, once the run or its walkthrough has got far
+    /// enough.
     pub is_waiting: bool,
     /// The short explanation of each of `chains`.
     pub briefs: Vec<Explained>,
@@ -34,8 +40,14 @@ pub(crate) struct Explanations {
     /// The moment that `chains` are about: its time, and the digest of the run up to it.
     pub moment: Option<(Instant, u64)>,
     /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
-    /// Holds (destination, origin), both as simulation step counts.
-    pub jump_origin: Option<(u64, u64)>,
+    pub jump: Option<Jump>,
+}
+
+/// A jump between two positions of a run, both as simulation step counts.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Jump {
+    pub origin: u64,
+    pub destination: u64,
 }
 
 /// The user's place on the explanation screen.
@@ -57,35 +69,34 @@ struct Example<'a> {
 
 /// Adds an exhibit's records. Returns the one to point at, or `None` if no message shows what the
 /// sentence says.
-fn add_exhibit(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, is_alone: bool) -> Option<EventId> {
+fn add_exhibit(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, extent: Extent) -> Option<EventId> {
     match exhibit {
         Exhibit::Event(id, others) => {
             add_events(excerpt, others);
-            excerpt.add_event(*id, is_alone)
+            excerpt.add_event(*id, extent)
         }
-        Exhibit::Sample(id) => excerpt.add_event(*id, is_alone),
+        Exhibit::Sample(id) => excerpt.add_event(*id, extent),
         Exhibit::Timestamps(id) => {
             excerpt.has_timestamps = true;
-            excerpt.add_event(*id, is_alone)
+            excerpt.add_event(*id, extent)
         }
-        Exhibit::Trouble { requests, nodes, is_delay, together_since } => {
+        Exhibit::AffectedRequest { requests, nodes, is_delay, together_since } => {
             let example = example_of_trouble(excerpt, requests, nodes, *is_delay, *together_since)?;
             *excerpt = example.excerpt;
             Some(example.pointed)
         }
         Exhibit::Losses(since, nodes) => excerpt.add_losses(*since, nodes),
-        Exhibit::Onset(id, nodes) if excerpt.involves(*id, nodes) => {
-            excerpt.add_event(*id, is_alone)
+        Exhibit::Onset(id, nodes) if excerpt.involves(*id, nodes) => excerpt.add_event(*id, extent),
+        Exhibit::Onset(..) | Exhibit::FailureChart | Exhibit::Load | Exhibit::Throughput(..) => {
+            None
         }
-        Exhibit::Onset(..) | Exhibit::Lanes | Exhibit::Load | Exhibit::Throughput(..) => None,
     }
 }
 
 /// Adds records without what followed them.
 fn add_events(excerpt: &mut Excerpt<'_>, ids: &[EventId]) {
-    let is_alone = false;
     for id in ids {
-        excerpt.add_event(*id, is_alone);
+        excerpt.add_event(*id, Extent::Minimal);
     }
 }
 
@@ -103,7 +114,9 @@ fn example_of_trouble<'a>(
     let mut first_partial = None;
     for &(request, began) in requests {
         let mut excerpt = base.clone();
-        let Some(pointed) = excerpt.add_trouble(request, began, nodes, is_delay) else { continue };
+        let Some(pointed) = excerpt.add_harmed_request(request, began, nodes, is_delay) else {
+            continue;
+        };
         if together_since.is_none() || excerpt.shows_losses_of(nodes) {
             return Some(Example { excerpt, pointed });
         }
@@ -128,20 +141,20 @@ fn is_in_shared_diagram(session: &Session, brief: &Brief, exhibit: &Exhibit) -> 
         // The first message that a fault affects is seldom one of the violation's.
         Exhibit::Onset(id, _) if session.record(*id).is_some_and(is_message) => false,
         Exhibit::Sample(_) | Exhibit::Losses(..) => false,
+        // Witnesses are the records that prove a violation. An outage has none.
         _ => !brief.witnesses.is_empty(),
     }
 }
 
 fn separate_diagram(session: &Session, exhibit: &Exhibit, names: &ValueNames) -> Option<Diagram> {
     let mut excerpt = Excerpt::new(session);
-    let is_alone = true;
-    let pointed = add_exhibit(&mut excerpt, exhibit, is_alone)?;
+    let pointed = add_exhibit(&mut excerpt, exhibit, Extent::WithContext)?;
     Diagram::new(session, &excerpt.entries(names), pointed)
 }
 
 impl Explained {
-    /// A violation has one diagram, into which every sentence points. In an outage, each sentence
-    /// has an example of its own.
+    /// Builds the diagrams for `brief`. A violation has one shared diagram, into which its
+    /// sentences point. In an outage, each sentence has an example of its own.
     pub fn new(session: &Session, finding: Finding, brief: Brief) -> Explained {
         let mut shared = Excerpt::new(session);
         add_events(&mut shared, &brief.witnesses);
@@ -152,8 +165,7 @@ impl Explained {
         let mut pointed_in_shared = vec![None; brief.lines.len()];
         for (index, line) in brief.lines.iter().enumerate() {
             if is_in_shared_diagram(session, &brief, &line.exhibit) {
-                let is_alone = false;
-                pointed_in_shared[index] = add_exhibit(&mut shared, &line.exhibit, is_alone);
+                pointed_in_shared[index] = add_exhibit(&mut shared, &line.exhibit, Extent::Minimal);
             }
         }
         let shared_entries = shared.entries(&brief.values);
@@ -177,7 +189,7 @@ mod tests {
     use super::*;
     use crate::causes::Stage;
     use crate::causes::tests::{Case, cases, nodes_in};
-    use crate::lab::trace_queries::exchanges::{End, Exchange};
+    use crate::lab::trace_queries::exchanges::{DiagramEntry, End};
 
     #[test]
     #[ignore = "slow"]
@@ -193,16 +205,23 @@ mod tests {
                     assert!(named.is_empty() || named.contains(&node), "{}: {node}", line.text);
                 }
                 let (named, Some(diagram)) = (nodes_in(&line.text), diagram) else { continue };
-                let pointed = &diagram.entries[diagram.pointed];
-                let is_about = named.is_empty() || pointed.members().any(|it| named.contains(&it));
+                let pointed = &diagram.entries[diagram.pointed_index];
+                let is_about =
+                    named.is_empty() || pointed.participants().any(|it| named.contains(&it));
                 assert!(is_about, "{}: {pointed:?}", line.text);
-                if let Exhibit::Trouble { together_since: Some(_), nodes, .. } = &line.exhibit {
+                if let Exhibit::AffectedRequest { together_since: Some(_), nodes, .. } =
+                    &line.exhibit
+                {
                     let is_drawn = |node: &Address| {
-                        diagram.entries.iter().flat_map(Exchange::members).any(|it| it == *node)
+                        diagram
+                            .entries
+                            .iter()
+                            .flat_map(DiagramEntry::participants)
+                            .any(|it| it == *node)
                     };
                     assert!(nodes.iter().all(is_drawn), "{}", line.text);
                 }
-                if let Exhibit::Trouble { .. } | Exhibit::Losses(..) = line.exhibit {
+                if let Exhibit::AffectedRequest { .. } | Exhibit::Losses(..) = line.exhibit {
                     let passage = pointed.passage().expect("it is a message");
                     let is_lost = matches!(passage.end, End::Lost(_));
                     assert!(is_lost || passage.is_delayed, "{}: {pointed:?}", line.text);

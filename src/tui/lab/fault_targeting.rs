@@ -1,4 +1,13 @@
 //! Chooses the target of an injected fault, and explains why a fault has no effect yet.
+//!
+//! A fault goes to the first of these that applies:
+//!
+//! 1. The selected node, or the sender of the selected link.
+//! 2. The node that got the user's last fault without a selection, unless it is down.
+//! 3. A fallback node, if there is no leader, and none will be elected or the clock is stopped.
+//! 4. The leader, or the next one to be elected.
+//!
+//! A gray fault, which harms requests but passes health checks, prefers a node that has clients.
 
 use std::collections::BTreeSet;
 
@@ -84,8 +93,9 @@ impl Lab {
         }
     }
 
-    /// While the timers are stopped, no election happens by itself, so a fault must not wait for one.
-    /// A node that the user has just crashed stays the target, so that they can restart it.
+    /// Returns the target in manual mode while there is no leader. The timers are stopped, so a
+    /// fault must not wait for an election. A node that the user has just crashed stays the target,
+    /// so that they can restart it.
     fn manual_target(&self) -> Option<Address> {
         if !self.is_in_manual_mode() || self.leader().is_some() {
             return None;

@@ -1,28 +1,33 @@
-//! Plays the shots of `narration::shots` one after another, and gives each sentence time to be
-//! read.
+//! Animates a run one topic at a time, and gives each sentence time to be read.
 //!
-//! All real times are in microseconds.
+//! A *shot* is the plan for animating the messages of one *topic*, such as a request or an
+//! election. Its *reports* are sentences on what the nodes have done, such as "n1 and n2 commit".
+//! The *headline* above the cluster is a short status, such as NO LEADER, with sentences that
+//! explain it.
 //!
-//! The overview follows one `Topic` at a time. A protocol's `Facts::topic` says what a record is
-//! about, and any other record has the topic of its cause. The plans are dropped when the user
-//! changes the run, and `waiting` ends them in time for the verdict.
+//! Each tick has two halves. Before the clock moves, `follow_topic` extends the *forecast* (a copy
+//! of the run that goes ahead), plans the next shot from it if one is needed, and says how far to
+//! play. Afterwards, `refresh_played` moves on to the next shot, report or headline if that is due.
+//!
+//! The plans are dropped when the user changes the run, and `waiting` ends them in time for the
+//! verdict on a fault. All real times are in microseconds.
 
 use super::Lab;
 use super::auto_speed::RecommendedSpeed;
 use crate::lab::FaultStatus;
 use crate::narration::shots::{
-    Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic, Turn,
+    Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, ShotContext, Topic, TurningPointKind,
 };
 use crate::oracles::Subject;
 use crate::sim::{Address, Instant, Span};
-use crate::tui::overview::focus::{Focus, Stage};
+use crate::tui::overview::focus::{Focus, Progress};
 use crate::tui::overview::headline::{Headline, topic};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::RunView;
 
 /// The least time for which a sentence of the headline stays.
 pub(super) const READING_US: u64 = 1_600_000;
-/// The least time for which the word beside such a sentence stays.
+/// The least time for which the headline's short status stays.
 const WORD_US: u64 = 600_000;
 /// The least time for which a shot's last picture stays.
 const RESULT_US: u64 = 1_000_000;
@@ -34,9 +39,11 @@ const FORECAST_US: u64 = 700_000;
 /// The most steps by which the forecast is ahead, besides some for each node.
 const STEPS_AHEAD: u64 = 8_000;
 const STEPS_AHEAD_PER_NODE: u64 = 100;
-/// How far it looks in a healthy run, under a fault, and in a protocol that acts over seconds.
+/// How far the forecast looks ahead in a healthy run, in usual message delays.
 const HEALTHY_HOPS: u64 = 50;
+/// The same once there has been a fault.
 const FAULTY_HORIZON: Span = Span::millis(2_500);
+/// The same in a protocol that acts over seconds, such as gossip.
 const SLOW_HORIZON: Span = Span::secs(6);
 
 #[derive(Debug, Default)]
@@ -47,11 +54,13 @@ pub(super) struct Follower {
     next: Option<Shot>,
     /// Whether a fault or a repair has come since the shot on the screen was planned.
     is_outdated: bool,
-    /// The time for which the topic's sentence and the rest of the headline have been shown.
+    /// The time for which the shot's current sentence has been shown.
     sentence_us: u64,
+    /// The time for which the headline has been shown.
     headline_us: u64,
-    /// The time since the shot ended, and for which the next has been waiting for the forecast.
+    /// The time since the shot ended.
     ended_us: u64,
+    /// The time for which the next shot has been waiting for the forecast.
     forecast_us: u64,
     /// Where playback left the run.
     left_at: RunPosition,
@@ -90,7 +99,7 @@ impl Follower {
         };
         let is_result_seen =
             self.ended_us >= RESULT_US || shot.reports.is_empty() || self.is_outdated;
-        let is_all_reported = self.focus.told == shot.reports.len();
+        let is_all_reported = self.focus.reports_shown == shot.reports.len();
         now >= shot.ends && is_result_seen && is_all_reported && self.is_sentence_read()
     }
 
@@ -106,8 +115,8 @@ impl Follower {
 
         let Some(shot) = &self.focus.shot else { return };
         let due_reports = shot.reports.iter().filter(|report| report.at <= now).count();
-        if due_reports > self.focus.told && self.is_sentence_read() {
-            self.focus.told = due_reports;
+        if due_reports > self.focus.reports_shown && self.is_sentence_read() {
+            self.focus.reports_shown = due_reports;
             self.focus.is_withdrawn = false;
             self.sentence_us = 0;
         }
@@ -120,8 +129,8 @@ impl Follower {
         self.focus = Focus {
             shot: Some(shot),
             headline: self.focus.headline.take(),
-            named: self.focus.named.take(),
-            told: usize::from(repeats_report),
+            headline_finding: self.focus.headline_finding.take(),
+            reports_shown: usize::from(repeats_report),
             ..Focus::default()
         };
         self.sentence_us = 0;
@@ -131,7 +140,7 @@ impl Follower {
     /// Returns whether the shot will reach its result before a new sentence could be read.
     fn is_result_near(&self, now: Instant) -> bool {
         let Some(shot) = &self.focus.shot else { return false };
-        let has_result = !shot.reports.is_empty() && !self.focus.is_hurrying;
+        let has_result = !shot.reports.is_empty() && !self.focus.is_fast_forwarding;
         has_result && now < shot.ends && shot.timing.advance(now, READING_US) >= shot.ends
     }
 }
@@ -189,6 +198,7 @@ impl Lab {
     pub(super) fn check_plans(&mut self) {
         let position = self.run_position();
         let left_at = self.pacing.follower.left_at;
+        // A new command at the same time is the user's action. Any other move is a seek or a step.
         let has_user_acted =
             position.clock == left_at.clock && position.commands != left_at.commands;
         if has_user_acted {
@@ -196,6 +206,7 @@ impl Lab {
             let follower = &mut self.pacing.follower;
             follower.forecast = None;
             follower.focus.headline = None;
+            // Count the current sentence as read, so that it does not delay the next one.
             follower.sentence_us = READING_US;
             self.interrupt_shot();
         } else if position != left_at || !self.follows_topic() {
@@ -208,13 +219,13 @@ impl Lab {
     /// Ends the shot, because a fault, a repair or a request has changed what is coming.
     pub(super) fn interrupt_shot(&mut self) {
         let follower = &mut self.pacing.follower;
-        if follower.focus.is_hurrying {
+        if follower.focus.is_fast_forwarding {
             follower.focus.shot = None;
         } else if let Some(shot) = &mut follower.focus.shot {
             shot.cut(self.session.clock(), self.session.next_record());
-            shot.reports.truncate(follower.focus.told);
+            shot.reports.truncate(follower.focus.reports_shown);
         }
-        follower.focus.is_hurrying = false;
+        follower.focus.is_fast_forwarding = false;
         follower.next = None;
         follower.is_outdated = true;
         follower.forecast_us = 0;
@@ -236,7 +247,7 @@ impl Lab {
         if has_new_sentence {
             self.pacing.follower.focus.headline = None;
         }
-        if self.pacing.narrator.stage() == Some(Stage::Verdict) {
+        if self.pacing.narrator.stage() == Some(Progress::Verdict) {
             // The topic's sentence is hidden, so its time has not begun.
             self.pacing.follower.sentence_us = 0;
         }
@@ -256,11 +267,11 @@ impl Lab {
         }
         match self.pacing.narrator.stage() {
             // The first event would cut a second sentence about the fault short.
-            Some(Stage::Events(0)) if !self.pace.is_by_hand() => false,
+            Some(Progress::Events(0)) if !self.pace.is_by_hand() => false,
             // The narrator itself gives an event's sentence time to be read.
-            Some(Stage::Events(1..)) => follower.headline_us >= WORD_US,
-            // A sentence that came just before a shot's result would have to stay beside it, out of
-            // date.
+            Some(Progress::Events(1..)) => follower.headline_us >= WORD_US,
+            // Keep the headline if the shot's result is near. A new one would have to stay for its
+            // reading time, and would be out of date beside that result.
             _ => follower.headline_us >= READING_US && !follower.is_result_near(self.scene.now),
         }
     }
@@ -269,19 +280,20 @@ impl Lab {
         let (headline, finding) =
             self.with_summary(|summary| (Headline::read(&summary), summary.subject.finding));
         let follower = &mut self.pacing.follower;
-        follower.focus.named = finding;
+        follower.focus.headline_finding = finding;
         if follower.focus.headline.as_ref() != Some(&headline) {
             follower.focus.headline = Some(headline);
             follower.headline_us = 0;
         }
     }
 
-    /// Lets the clock hurry on. A request or instance that the nodes leave behind is dropped,
-    /// because its result would contradict their cards.
+    /// Stops playing shots, so that the clock can hurry. A shot of a request or a consensus
+    /// instance is removed once the nodes have moved on, because it would contradict their
+    /// displayed state.
     pub(super) fn leave_shots(&mut self) {
         let follower = &mut self.pacing.follower;
         if let Some(topic) = follower.focus.shot.as_ref().map(Shot::topic)
-            && topic.is_passing()
+            && topic.is_short_lived()
             && follower.is_sentence_read()
         {
             let live_topic =
@@ -291,14 +303,14 @@ impl Lab {
             }
         }
         follower.next = None;
-        follower.focus.is_hurrying = true;
+        follower.focus.is_fast_forwarding = true;
     }
 
     /// Drops the news of a leader once it has been read, if the leader is deposed.
     fn withdraw_report(&mut self) {
         let follower = &self.pacing.follower;
         let Some(report) = follower.focus.report() else { return };
-        let is_about_leader = matches!(report.turn, Turn::Leads(..));
+        let is_about_leader = matches!(report.turn, TurningPointKind::Leads(..));
         if is_about_leader && follower.is_sentence_read() && !follower.focus.is_withdrawn {
             let is_deposed = self.with_summary(|summary| topic::is_deposed(&summary));
             self.pacing.follower.focus.is_withdrawn = is_deposed;
@@ -309,7 +321,7 @@ impl Lab {
     fn keep_diagram(&mut self) {
         let focus = &mut self.pacing.follower.focus;
         if let Some(shot) = &focus.shot
-            && shot.topic().is_passing()
+            && shot.topic().is_short_lived()
             && let Some(diagram) = self.session.diagram_of(&self.scene, None, &shot.followed)
             && diagram.topic == Some(shot.topic())
         {
@@ -338,22 +350,25 @@ impl Lab {
         Some(self.pace_shots(real_us))
     }
 
-    /// Plays a shot that was planned elsewhere, or stays with the last one. Returns the time reached.
+    /// Plays a shot that was planned elsewhere, or stays with the last one. Returns the time
+    /// reached.
     pub(super) fn play_shot(&mut self, shot: Option<Shot>, real_us: u64) -> Instant {
         let follower = &mut self.pacing.follower;
         let current_end = follower.current_shot().map(|current| current.ends);
         let is_on_screen = shot.as_ref().is_some_and(|shot| Some(shot.ends) == current_end);
         follower.next = if is_on_screen { None } else { shot };
-        follower.focus.is_hurrying = false;
+        follower.focus.is_fast_forwarding = false;
         self.pace_shots(real_us)
     }
 
     /// Sets the speed for the shots, and returns the time to which this tick plays.
     fn pace_shots(&mut self, real_us: u64) -> Instant {
+        // `slowdown` is real time per simulated time. It stretches one message delay to `HOP_US`,
+        // except in protocols that act over seconds, where it is fixed.
         let slowdown = if self.session.facts().acts_over_seconds {
             2 * SPREAD_SLOWDOWN
         } else {
-            (HOP_US / self.session.hop().0).max(1)
+            (HOP_US / self.session.usual_message_delay().0).max(1)
         };
         let recommended =
             self.slow_motion_reason().map_or(RecommendedSpeed::Steady, RecommendedSpeed::Slow);
@@ -372,7 +387,7 @@ impl Lab {
         let follower = &self.pacing.follower;
         let shot = follower.current_shot()?;
         let facts = self.session.facts();
-        let is_leaving_shot = follower.next.is_some() || follower.focus.is_hurrying;
+        let is_leaving_shot = follower.next.is_some() || follower.focus.is_fast_forwarding;
         let awaits_timeout =
             shot.timeouts.first().is_some_and(|timeout| timeout.expires > self.scene.now);
         if is_leaving_shot || awaits_timeout || facts.acts_over_seconds {
@@ -380,7 +395,7 @@ impl Lab {
         }
 
         if shot.topic() == Topic::Election {
-            let [election_name, _] = facts.topic_words;
+            let election_name = facts.topic_words.election;
             return Some(election_name);
         }
         match shot.interest {
@@ -418,7 +433,7 @@ impl Lab {
         if self.session.facts().acts_over_seconds {
             return SLOW_HORIZON;
         }
-        let healthy_period = Span(self.session.hop().0 * HEALTHY_HOPS);
+        let healthy_period = Span(self.session.usual_message_delay().0 * HEALTHY_HOPS);
         if self.faults.is_empty() { healthy_period } else { FAULTY_HORIZON.max(healthy_period) }
     }
 
@@ -433,8 +448,8 @@ impl Lab {
         let mut topic =
             self.session.diagram(&self.scene, newest_target).and_then(|diagram| diagram.topic);
         let is_topic_unsafe = topic.is_some_and(|topic| self.is_member_unsafe(topic));
-        // A new fault moves the topic to its node, unless the headline is about a member that is
-        // wrongly dead.
+        // In a membership protocol, a new fault moves the topic to its target, unless the current
+        // topic is a member that was wrongly declared dead.
         if follower.is_outdated
             && !is_topic_unsafe
             && matches!(topic, Some(Topic::Member(_)))
@@ -444,8 +459,8 @@ impl Lab {
         }
 
         let previous = follower.current_shot();
-        let brief = Brief {
-            is_first: previous.is_none() && !follower.focus.is_hurrying,
+        let context = ShotContext {
+            is_first: previous.is_none() && !follower.focus.is_fast_forwarding,
             now,
             before: limits.before.unwrap_or(Instant(u64::MAX)),
             involved: &involved,
@@ -457,10 +472,10 @@ impl Lab {
                 None => SHOT_MAX_US,
             },
         };
-        let shot = follower.forecast.as_ref()?.plan(&brief)?;
+        let shot = follower.forecast.as_ref()?.plan(&context)?;
 
         let is_user_waiting = limits.left_us.is_some();
-        if is_user_waiting && !is_worth_the_wait(&shot, &brief) {
+        if is_user_waiting && !is_worth_the_wait(&shot, &context) {
             return None;
         }
         Some(shot)
@@ -489,11 +504,11 @@ impl Lab {
 }
 
 /// Returns whether a shot is important enough to delay what the user is waiting for.
-fn is_worth_the_wait(shot: &Shot, brief: &Brief<'_>) -> bool {
-    if brief.real_us < SHOT_MIN_US {
+fn is_worth_the_wait(shot: &Shot, context: &ShotContext<'_>) -> bool {
+    if context.real_us < SHOT_MIN_US {
         return false;
     }
-    let Some(previous) = brief.previous else { return true };
+    let Some(previous) = context.previous else { return true };
 
     let is_routine = shot.interest < Interest::Election;
     let has_shown_deciding_event = previous.interest >= Interest::Timeout;

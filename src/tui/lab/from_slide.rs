@@ -1,8 +1,11 @@
 //! Turns the run of a slide into one like any other in the lab.
+//!
+//! A slide's run may be scripted and have its clock stopped. When the user leaves the slide for the
+//! lab, the clock is started and a health monitor is added.
 
 use super::Lab;
 use crate::lab::{RunCommand, Session};
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::sim::script::Sentence;
 use crate::sim::{ProcessState, Role};
 
@@ -10,6 +13,7 @@ impl Lab {
     /// Lets the run of a slide continue by itself, with a health monitor added.
     pub(crate) fn leave_slide(&mut self) {
         self.cue = None;
+        // A service graph is kept as it is. It plays on, unless it is shown as an incident.
         if self.session.scenario().services().is_some() {
             self.running = self.incident.shown().is_none();
             self.refresh();
@@ -20,7 +24,7 @@ impl Lab {
         session.name_as_in_lab();
         let was_stopped = session.is_directed();
         if was_stopped {
-            session.apply(RunCommand::say(&Sentence::Resume));
+            session.apply(RunCommand::say(&Sentence::StartClock));
         }
 
         let earlier_classes = std::mem::take(&mut self.earlier_classes);
@@ -28,7 +32,8 @@ impl Lab {
         self.manual.was_just_started = was_stopped;
     }
 
-    /// Returns whether the key of manual mode may be meant to start the clock, which runs already.
+    /// Returns whether a press of the key that toggles manual mode is probably meant to start the
+    /// clock. `leave_slide` has started it already, so the key would stop it instead.
     pub(crate) fn expects_start_key(&self) -> bool {
         self.manual.was_just_started && self.running && !self.has_unsaved_actions()
     }
@@ -46,7 +51,8 @@ fn with_monitor(slide: &Session) -> Option<Session> {
     if !scenario.monitors.is_empty() || scenario.clients() == 0 {
         return None;
     }
-    scenario.monitors = Tour::find(scenario.protocol.entry().name)?.monitors().to_vec();
+    scenario.monitors =
+        ProtocolExperiments::find(scenario.protocol.entry().name)?.monitors().to_vec();
     scenario.check().ok()?;
 
     let mut run = slide.repeated_in(scenario, slide.clock());

@@ -1,4 +1,12 @@
 //! Plays an incident's story in the lab, and keeps the session up with it.
+//!
+//! An *incident* is a model of a real outage, measured in *samples* that each represent a minute.
+//! Its *story* is the playback of those samples, which stops at each event (*step*) for a sentence.
+//! The *playhead* is the position in the story.
+//!
+//! The story plays from samples that are stored or simulated in advance, and the session follows
+//! the playhead in the background. In a lesson or a talk it is the other way round: the session's
+//! clock decides which sample is shown.
 
 use super::incident_player::{IncidentPlayer, Page, STEPS_PER_SLICE, sample_at, time_of_sample};
 use crate::incidents::{Playhead, TRIP_US, failing_part};
@@ -113,7 +121,8 @@ impl Lab {
         true
     }
 
-    /// Brings the session to the story's minute, if that is quick. Returns whether it is there.
+    /// Brings the session to the playhead, if that takes little simulation. Returns whether it is
+    /// there.
     pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
         let last_simulated = sample_at(self.session.frontier().at.max(self.session.clock()));
         while self.shown_sample() <= last_simulated + LAG_MAX && self.is_apart_from_story() {
@@ -188,7 +197,7 @@ impl Lab {
         self.stop_at_end();
     }
 
-    /// Plays the story and the request on the map.
+    /// Advances the playhead, and the sample request that is animated on the incident's map.
     pub(super) fn play_story(&mut self, real_us: u64) {
         let Some(player) = self.incident.shown_mut() else { return };
         // A request always finishes its trip, but the next one starts only while the story plays.

@@ -1,6 +1,15 @@
 //! The state of the incident view, and the background simulation that it needs.
+//!
+//! An *incident* is a model of a real outage, measured in *samples* that each represent a minute.
+//! Its *story* is the playback of those samples, which stops at each event (*step*) for a sentence.
+//! The *playhead* is the position in the story.
+//!
+//! The *baseline* is the run that models the real day. A *what-if* is a change to it that the
+//! incident's file proposes, and a *rerun* simulates one or more what-ifs.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
 
 use crate::incidents::{Incident, IncidentRun, Playhead, Rerun};
 use crate::lab::session::service_samples::PERIOD;
@@ -81,7 +90,7 @@ pub(crate) struct IncidentPlayer {
     pub(super) session_sample: usize,
     /// The run of the session's scenario and seed, if that is stored.
     pub(super) stored: Option<IncidentRun>,
-    /// How far the request on the map has got, or `None` while it rests.
+    /// How long the request that is animated on the map has travelled, or `None` while it rests.
     pub trip_us: Option<u64>,
     /// Whether even the baseline is told with only the title of each step.
     pub is_brief: bool,
@@ -204,8 +213,9 @@ impl IncidentPlayer {
             [] => incident.summary.clone(),
             [only] => incident.what_ifs[*only].description(),
             several => {
-                let sentences = several.iter().map(|index| incident.what_ifs[*index].says.as_str());
-                sentences.collect::<Vec<_>>().join(" ")
+                let mut sentences =
+                    several.iter().map(|index| incident.what_ifs[*index].says.as_str());
+                sentences.join(" ")
             }
         }
     }
@@ -234,14 +244,15 @@ impl IncidentPlayer {
         }
     }
 
-    /// Returns whether the file's sentences describe the run that is shown.
+    /// Returns whether the run that is shown is the baseline, with no what-if, change or command.
     pub fn is_baseline(&self, session: &Session) -> bool {
         self.compared_what_ifs.is_empty()
             && session.commands().is_empty()
             && matches!(self.applied_what_ifs(), Some([]))
     }
 
-    /// Returns whether the story has the file's sentences.
+    /// Returns whether the story is told in full sentences, and not just the title of each step.
+    /// The sentences in the incident's file describe only the baseline.
     pub fn is_whole(&self, session: &Session) -> bool {
         !self.is_brief && self.is_baseline(session)
     }
@@ -276,7 +287,8 @@ impl IncidentPlayer {
         self.page = page;
         self.scroll = 0;
 
-        // A slide may show a what-if already, and the question is then what else would help.
+        // Tick the what-ifs that the run has already, as a slide's may, so that the user adds to
+        // them.
         self.menu.ticked = self.applied_what_ifs().unwrap_or_default().iter().copied().collect();
     }
 
@@ -298,6 +310,8 @@ impl IncidentPlayer {
         self.simulated(session)
     }
 
+    /// Returns the run as far as the session has simulated it. After a repair, returns the run from
+    /// before the repair until the new session has passed that point.
     pub(super) fn simulated(&self, session: &Session) -> IncidentRun {
         let samples = session.samples_ahead();
         match self.repairs.as_ref().and_then(|repairs| repairs.past.as_ref()) {

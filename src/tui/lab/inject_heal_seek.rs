@@ -44,6 +44,7 @@ impl Lab {
         let starts_branch = self.session.in_past();
         let saved_commands = if starts_branch { self.saved_commands() } else { Vec::new() };
         let outdates_comparison = self.outdates_comparison(&command);
+        // Setting a switch before any fault only prepares the run, and starts no attempt at a task.
         let is_preparation = matches!(command, RunCommand::Set { .. }) && self.faults.is_empty();
 
         if let Some(comparison) = self.other.as_deref_mut() {
@@ -86,7 +87,7 @@ impl Lab {
         // The other run has this branch's later commands in its schedule.
         let has_later_commands =
             self.session.commands().last().is_some_and(|(at, _)| *at > self.session.clock());
-        // Its own leader may be in another failure domain.
+        // A correlated fault hits a failure domain, and the other run's leader may be in another.
         let is_correlated =
             matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
         has_later_commands || is_correlated
@@ -176,13 +177,15 @@ impl Lab {
         }
     }
 
-    /// Carries out the second half of a crash-recovery fault whose node has crashed already, and says
-    /// so. Returns `None` for any other fault, or if something else, such as a zone outage, keeps it down.
+    /// Carries out the second half of a crash-recovery fault whose node has crashed already, and
+    /// says so. Returns `None` for any other fault, or if something else, such as a zone outage,
+    /// keeps it down.
     pub(super) fn restart_crashed(&mut self, fault: &FaultSpec) -> Option<String> {
         let FaultSpec::CrashRecovery { node: Target::Node(node), disk, .. } = *fault else {
             return None;
         };
-        // The earlier crash has already decided the fate of the unsynced writes.
+        // A restart cannot lose unsynced writes, because the earlier crash has already decided
+        // which of them survive.
         if self.is_in_exercise() || disk == CrashDurability::UnsyncedLost {
             return None;
         }

@@ -1,14 +1,26 @@
-//! Leads through the protocol's two experiments and the failure classes, each with its comparison.
+//! Suggests the user's next step in the *tour*, a guided sequence of faults on a default cluster.
+//!
+//! Each protocol has two *experiments*: a fault within its failure model, and one beyond it. After
+//! those, the user tries the failure classes. The usual round of steps is:
+//!
+//! ```text
+//! Begin -> Watch -> Compare -> Heal -> Recover -> Begin ...
+//! ```
+//!
+//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
+//! *verdict* on the outcome. A *comparison* reruns the fault with one change, such as a defence
+//! against it. The *hint* is the suggestion above the keys. The current step is not stored:
+//! `tour_step` derives it from the run and from `TourProgress`.
 
 use super::{Lab, new_branch_message};
 use crate::faults;
 use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::{Fault, Origin, RunCommand};
-use crate::narration::lab_experiments::{self, Comparison, LabExperiment, Tour};
+use crate::narration::lab_experiments::{self, Comparison, LabExperiment, ProtocolExperiments};
 use crate::narration::walkthrough::Verdict;
 use crate::oracles::Finding;
-use crate::sim::script::directive::Cue;
-use crate::tui::overview::focus::Stage;
+use crate::sim::script::directive::ScriptLine;
+use crate::tui::overview::focus::Progress;
 use crate::tui::overview::footer::next_step_hint::TourStep;
 
 pub(crate) const NO_TOUR: &str = "Only a protocol's default cluster has experiments.";
@@ -21,7 +33,8 @@ pub(super) struct TourProgress {
     pub shown: Vec<ShownLabExperiment>,
     /// The latest fault for which a comparison was suggested, and one has been opened.
     pub compared: Option<Fault>,
-    /// The classes that were tried before a violation, if the user has restarted to go on with the others.
+    /// The classes that were tried before a violation, if the user has restarted to go on with the
+    /// others.
     pub tried: Vec<&'static str>,
 }
 
@@ -41,16 +54,17 @@ struct FaultProgress {
     is_watching: bool,
     /// Whether the comparison that was suggested for the fault has been opened.
     has_compared: bool,
-    /// Whether the hint has a question about a stale leader to ask.
-    has_question: bool,
+    /// Whether the hint should invite the user to ask why there is a stale leader.
+    asks_about_stale_leader: bool,
 }
 
 impl Lab {
-    pub(crate) fn tour(&self) -> Option<&'static Tour> {
-        if self.user_controls_time() { Tour::offered(&self.session) } else { None }
+    pub(crate) fn tour(&self) -> Option<&'static ProtocolExperiments> {
+        if self.user_controls_time() { ProtocolExperiments::offered(&self.session) } else { None }
     }
 
-    /// Returns whether a fault is the experiment's, or one of its variant that has shown the same.
+    /// Returns whether `fault` counts as the experiment: it is the experiment's fault, or it is of
+    /// the same variant and its walkthrough has shown the experiment's events.
     fn counts_as(
         &self,
         run: &Assessment<'_>,
@@ -118,19 +132,20 @@ impl Lab {
         new_branch.map(|branch| new_branch_message(&branch))
     }
 
-    /// Returns the comparison for the latest fault: the tour's if the fault has shown the limit that
-    /// this is about, or else the defence against its class.
+    /// Returns the comparison to suggest for the latest fault: the tour's own if the fault counts
+    /// as the experiment beyond the failure model, or else the defence against the fault's class.
     pub(super) fn suggested_comparison(&self, run: &Assessment<'_>) -> Option<&'static Comparison> {
-        // A scenario with faults of its own has a point of its own.
+        // Suggest nothing in a lesson or a talk, or if the scenario schedules faults. Those are
+        // meant to show something else.
         if !self.user_controls_time() || !self.session.scenario().faults.is_empty() {
             return None;
         }
-        let tour = Tour::of(&self.session)?;
+        let tour = ProtocolExperiments::of(&self.session)?;
         let latest = run.faults.last()?;
 
         // What a script has forced after the fault may not fit the other run.
         let later_inputs = self.session.journal().iter().filter(|timed| timed.at > latest.fault.at);
-        let mut later_cues = later_inputs.filter_map(|timed| Cue::of(&timed.input));
+        let mut later_cues = later_inputs.filter_map(|timed| ScriptLine::from_input(&timed.input));
         if later_cues.any(|cue| !cue.sentence.only_moves_clock()) {
             return None;
         }
@@ -145,7 +160,8 @@ impl Lab {
         if is_alone && latest.activated.is_some() { tour.defence(run, latest) } else { None }
     }
 
-    /// Returns the classes tried so far, if the hint says to restart. Any other restart begins anew.
+    /// Returns the classes tried so far, if the hint says to restart. Any other restart begins
+    /// anew.
     pub(crate) fn classes_to_carry_over(&self) -> Option<Vec<&'static str>> {
         let run = Assessment::with_scene(&self.session, &self.scene);
         if !matches!(self.tour_step(&run), Some(TourStep::Restart)) {
@@ -169,6 +185,8 @@ impl Lab {
         let step = self.tour_step(run);
         let Some(advice) = self.activation_advice() else { return step };
 
+        // The newest fault is latent. Advise how to activate it, unless the user has a walkthrough
+        // to watch or harm to ask about first, or the fault is still waiting for its trigger.
         let is_watching = matches!(step, Some(TourStep::Watch(_) | TourStep::WatchRepair(_)));
         let has_harm = run.failure().is_some()
             || run.violation().is_some()
@@ -188,7 +206,7 @@ impl Lab {
         if let Some(step) = self.walkthrough_step(run, progress) {
             return Some(step);
         }
-        // Every later verdict of this run would be about that violation.
+        // After a safety violation, every later verdict would be about it, so suggest a restart.
         if progress.has_compared && run.all_findings().any(Finding::is_safety) {
             return Some(TourStep::Restart);
         }
@@ -204,16 +222,17 @@ impl Lab {
         let narrator = &self.pacing.narrator;
         let lab_experiment = self.current_lab_experiment(run);
         let is_watching = (narrator.is_searching() && self.running)
-            || matches!(narrator.stage(), Some(Stage::Events(_)));
+            || matches!(narrator.stage(), Some(Progress::Events(_)));
         let compared_fault = self.tour_progress.compared.as_ref();
         let has_compared =
             run.faults.last().is_some_and(|latest| compared_fault == Some(&latest.fault));
-        // A stale leader has a question of its own, for a pause and for after the verdict.
-        let has_question = lab_experiment.is_none()
+        // That question takes the place of the tour's step while playback is paused, and after the
+        // verdict.
+        let asks_about_stale_leader = lab_experiment.is_none()
             && run.stale_leader_finding().is_some()
             && self.chains.is_empty()
             && !has_compared;
-        FaultProgress { lab_experiment, is_watching, has_compared, has_question }
+        FaultProgress { lab_experiment, is_watching, has_compared, asks_about_stale_leader }
     }
 
     /// Suggests watching the walkthrough, and then opening the comparison that goes with it.
@@ -226,7 +245,7 @@ impl Lab {
         }
 
         if progress.is_watching {
-            if progress.has_question && !self.running {
+            if progress.asks_about_stale_leader && !self.running {
                 return None;
             }
             // An experiment's question may name its target, so it needs that very fault.
@@ -248,12 +267,14 @@ impl Lab {
         })
     }
 
+    /// Returns whether to suggest healing `fault`: it is the user's own, they have seen its effect,
+    /// and the hint has nothing else to ask.
     fn suggests_healing(&self, fault: &AssessedFault, progress: FaultProgress) -> bool {
         let walkthrough = self.pacing.narrator.walkthrough();
         let has_steps = walkthrough.is_some_and(|walkthrough| !walkthrough.events.is_empty());
         let has_seen_effect = has_steps || progress.has_compared;
         let is_users = fault.fault.origin == Origin::Hand;
-        has_seen_effect && is_users && !fault.is_armed && !progress.has_question
+        has_seen_effect && is_users && !fault.is_armed && !progress.asks_about_stale_leader
     }
 
     /// Holds the user back until the run has recovered from a repaired fault. The next fault would
@@ -286,7 +307,7 @@ impl Lab {
             return was_lab_experiment.then_some(TourStep::Done);
         };
 
-        // The harm of a fault of the user's own comes first.
+        // Do not suggest an experiment while a failure from the user's own fault goes on.
         if !was_lab_experiment && run.failure().is_some_and(|failure| !failure.is_over) {
             return None;
         }

@@ -1,4 +1,8 @@
 //! Works out, a little in each tick, how the user can activate a fault that stays latent.
+//!
+//! A fault is *latent* while it has had no effect. A `Trigger` is an action that might activate it.
+//! Each tick tries one of `Trigger::ALL`, until one works or none is left, and the footer then
+//! shows the result as advice.
 
 use super::Lab;
 use crate::lab::assessment::TOLERATED_AFTER;

@@ -3,6 +3,12 @@
 //!
 //! The tutor decides what a lesson asks and how answers are graded. This module maps keys to its
 //! inputs.
+//!
+//! An *exercise* is a lesson that runs in the lab, such as a task, a review or the exam. The
+//! course's other lessons have a screen of their own. An exercise *leads* while it controls the
+//! run, which is until the learner leaves it for free play. An *offer* is an input that the current
+//! page accepts. A task of the course also has an *attempt*, which holds back the result until the
+//! learner has watched their fault play out.
 
 use std::collections::VecDeque;
 
@@ -20,7 +26,7 @@ use crate::lessons::review_plan::Topic;
 use crate::lessons::tutor::comparison::Beside;
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::lessons::tutor::{self, Section};
-use crate::lessons::{Exercise, Input, Lesson, Page, Tutor};
+use crate::lessons::{Input, Lesson, Page, Practice, Tutor};
 use crate::sim::{Instant, Span};
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;
@@ -222,8 +228,8 @@ impl LessonController {
         }
     }
 
-    /// Returns whether the learner has done as much as a solution does, without meeting the goal. An
-    /// attempt at a task of the course has its own result.
+    /// Returns whether the learner has done as much as a solution does, without meeting the goal.
+    /// An attempt at a task of the course has its own result.
     pub(crate) fn has_missed_goal(&self, session: &Session) -> bool {
         self.attempt.is_none() && self.tutor.has_missed_goal(session)
     }
@@ -242,7 +248,7 @@ impl LessonController {
             }
             Input::Next => {
                 self.tutor.step(session, Input::Next)?;
-                // The result has shown the text of the explanation.
+                // Skip the step that explains the task, because the result has shown its text.
                 if matches!(self.tutor.current_step(), LessonStep::Explain(_)) {
                     self.tutor.step(session, Input::Next)?;
                 }
@@ -281,6 +287,7 @@ impl LessonController {
         let real_us_left = WAIT_MAX_US.saturating_sub(self.wait.waited_us).max(real_us).max(1);
         self.wait.waited_us += real_us;
 
+        // Spread the remaining simulated time evenly over the real time that is left.
         let remaining = due.since(from);
         let share_of_tick =
             u128::from(remaining.0) * u128::from(real_us) / u128::from(real_us_left);
@@ -339,8 +346,8 @@ impl LessonController {
     }
 
     /// Returns the practice that the current page offers, if any.
-    pub(crate) fn offered_practice(&self) -> Option<Exercise> {
-        if self.is_over() { lessons::exercise_after(&self.name) } else { None }
+    pub(crate) fn offered_practice(&self) -> Option<Practice> {
+        if self.is_over() { lessons::practice_after(&self.name) } else { None }
     }
 
     /// Returns the name of the incident that the current page offers, if any.
@@ -505,6 +512,14 @@ pub struct Review {
     pub number: usize,
     /// Total number of questions in the review.
     pub of: usize,
-    /// The lesson of each question so far, and whether the answer was right.
-    pub(crate) results: Vec<(&'static str, bool)>,
+    /// The answers so far.
+    pub(crate) results: Vec<ReviewAnswer>,
+}
+
+/// The result of one question of a review.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ReviewAnswer {
+    /// The lesson that the question is about.
+    pub lesson: &'static str,
+    pub is_right: bool,
 }

@@ -22,19 +22,19 @@ pub(super) fn sections(name: &str, tutor: &Tutor, session: &Session, next: &str)
     // The sources stay last.
     let sources = sections.pop();
 
-    if let Some(exercise) = lessons::exercise_after(name) {
-        sections.push(Section::of("Practice", practice(exercise)));
+    if let Some(exercise) = lessons::practice_after(name) {
+        sections.push(Section::with_text("Practice", practice(exercise)));
     }
 
     let score = tutor.score();
     let is_builtin = lessons::LESSONS.iter().any(|(builtin_name, _)| *builtin_name == name);
     if is_builtin && score.right < score.asked {
         let text = "Review, on the home screen, has another question on this subject.";
-        sections.push(Section::of("Later", text.to_owned()));
+        sections.push(Section::with_text("Later", text.to_owned()));
     }
 
     if !next.is_empty() {
-        sections.push(Section::of("Next", next.to_owned()));
+        sections.push(Section::with_text("Next", next.to_owned()));
     }
     if let Some(sources) = sources
         && !sources.blocks.is_empty()

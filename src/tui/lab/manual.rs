@@ -1,4 +1,11 @@
-//! Moves a run whose clock is stopped: by one message, by one line of a script, or by a sentence.
+//! Manual mode: moves a run whose clock is stopped, by one message, one line of a script or one
+//! sentence.
+//!
+//! A *sentence* is a command in the script language, such as one that delivers a message or fires a
+//! timer. A script is a list of them, and the user can type their own. A *rule* is a sentence that
+//! applies to the messages that follow from an action. The `Director` carries sentences out, and
+//! its *cues* are the lines that have not begun. The run is *quiet* when nothing more will happen
+//! until the next sentence.
 
 use super::Lab;
 use super::clock::STEPS_PER_SLICE;
@@ -6,13 +13,16 @@ use crate::english;
 use crate::lab::text::message_label;
 use crate::lab::{RunCommand, Seek};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
-use crate::sim::script::directive::Cue;
+use crate::sim::script::directive::ScriptLine;
 use crate::sim::script::{Pattern, Sentence};
 use crate::sim::{Address, EventId, Instant};
 use crate::tui::views::view_inputs::Selection;
 
 /// The wall-clock time in which playback delivers the messages that are in flight together.
 const ROUND_US: u64 = 500_000;
+/// The bounds on the number of deliveries among which `ROUND_US` is divided.
+const ROUND_MESSAGES_MIN: usize = 2;
+const ROUND_MESSAGES_MAX: usize = 500;
 
 #[derive(Debug, Default)]
 pub(in crate::tui) struct ManualState {
@@ -100,7 +110,7 @@ impl Lab {
         }
         // A sentence of the user's is a cue too, but the script has no line at its time.
         let Some(next) = self.session.next_input() else { return false };
-        Cue::of(&next.input).is_some()
+        ScriptLine::from_input(&next.input).is_some()
             && self.session.scenario().script().any(|line| line.at.0 == next.at.0)
     }
 
@@ -156,12 +166,13 @@ impl Lab {
         let Waiting { from, to, detail, .. } = waiting[index];
         let naming = self.session.naming();
         let label = message_label::name(&detail);
-        let name = if naming.means(label, &detail) { label } else { detail.kind.name };
+        let name = if naming.refers_to(label, &detail) { label } else { detail.kind.name };
         let pattern = Pattern { rank: None, name: name.to_owned(), from: Some(from), to: Some(to) };
 
+        // Several messages may match, so add this one's position among them, counted from 1.
         let rank = waiting[..=index]
             .iter()
-            .filter(|message| pattern.matches((message.from, message.to, &message.detail), naming))
+            .filter(|message| pattern.matches(message.from, message.to, &message.detail, naming))
             .count();
         Pattern { rank: Some(rank as u32), ..pattern }
     }
@@ -175,15 +186,15 @@ impl Lab {
     /// Carries out a sentence, or says why it would do nothing.
     pub(in crate::tui) fn apply_sentence(&mut self, text: &str) -> Result<(), String> {
         let sentence = self.read_sentence(text)?;
-        if !self.session.is_directed() && sentence != Sentence::Stop {
-            self.apply(RunCommand::say(&Sentence::Stop));
+        if !self.session.is_directed() && sentence != Sentence::StopClock {
+            self.apply(RunCommand::say(&Sentence::StopClock));
         }
         self.apply(RunCommand::say(&sentence));
 
-        self.running = matches!(sentence, Sentence::Wait(_) | Sentence::Resume);
+        self.running = matches!(sentence, Sentence::Wait(_) | Sentence::StartClock);
         self.event = None;
         self.jump = None;
-        if sentence != Sentence::Resume {
+        if sentence != Sentence::StartClock {
             self.details = false;
             self.other = None;
         }
@@ -210,6 +221,7 @@ impl Lab {
         self.mark_action();
     }
 
+    /// Records an undo point. Unlike `begin_action`, this keeps what was undone.
     pub(super) fn mark_action(&mut self) {
         self.manual.history.push(UndoPoint {
             moves: self.session.position().moves,
@@ -241,15 +253,17 @@ impl Lab {
         }
         self.manual.selected = None;
 
-        // A slide's lines are commands from before the lab was opened, and so are not in the history.
+        // A slide's lines are commands from before the lab was opened, and so are not in the
+        // history.
         let latest_command = self.session.commands().iter().rfind(|(at, _)| *at <= position.at);
         if let Some((at, command)) = latest_command
-            && *command != RunCommand::say(&Sentence::Stop)
+            && *command != RunCommand::say(&Sentence::StopClock)
         {
             let before_command = Instant(at.0 - 1);
             return self.seek(Seek::Time(before_command));
         }
 
+        // Take back one move of the script, but never the start of its nodes.
         if self.session.director().is_some_and(is_past_setup) {
             return self.seek(Seek::Moves(position.moves - 1));
         }
@@ -293,7 +307,8 @@ impl Lab {
 
     /// Delivers one tick's share of the messages in flight, so that they all take `ROUND_US`.
     fn deliver_due_messages(&mut self, real_us: u64) {
-        let messages_per_round = self.scene.flights.len().clamp(2, 500) as u64;
+        let messages_per_round =
+            self.scene.flights.len().clamp(ROUND_MESSAGES_MIN, ROUND_MESSAGES_MAX) as u64;
         let message_us = ROUND_US / messages_per_round;
         self.manual.played_us += real_us.min(ROUND_US);
         while self.manual.played_us >= message_us && self.is_in_manual_mode() && !self.is_quiet() {
@@ -313,9 +328,10 @@ impl Lab {
 
     /// Leaves manual mode. If the user has only stopped the clock, the run is as it was before.
     pub(in crate::tui) fn leave_manual(&mut self) {
-        let stop = RunCommand::say(&Sentence::Stop);
+        let stop = RunCommand::say(&Sentence::StopClock);
         let has_only_stopped =
             self.session.commands().last().is_some_and(|(_, command)| *command == stop);
+        // Undo the stop, and discard it so that it is not left in the run's commands.
         if has_only_stopped {
             while self.is_in_manual_mode() {
                 if !self.undo() {
@@ -334,7 +350,7 @@ impl Lab {
         if let Some(director) = self.session.director()
             && (director.is_manual || !director.cues.is_empty() || !director.is_quiet())
         {
-            return self.apply_sentence(&Sentence::Resume.to_string());
+            return self.apply_sentence(&Sentence::StartClock.to_string());
         }
         // A script that is over starts the clock itself, which leaves nothing to save.
         self.begin_action();

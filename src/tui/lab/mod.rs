@@ -1,6 +1,12 @@
 //! The state of an open run: its session, the selection and the playback speed.
 //!
-//! The user commands that change the run are in `inject_heal_seek`.
+//! `Lab` holds that state, and the submodules add its methods by feature. The application calls
+//! `Lab::tick` to advance playback and background work, and `Lab::refresh` after each change. The
+//! user commands that change the run are in `inject_heal_seek`.
+//!
+//! A *finding* is an error or a violation that a property checker reports. A *milestone* is a
+//! notable event, such as a fault or an election. A *talk* is a presentation that plays runs on its
+//! slides, and an *incident* is a model of a real outage.
 
 mod accessors;
 mod analysis;
@@ -80,6 +86,7 @@ const RECORDS_MAX: u32 = 4_000_000_000;
 /// Maximum virtual time for which a message is on screen. Without this limit, each frame at a high
 /// speed would read much of the trace.
 const MESSAGE_LINGER_MAX: Span = Span::millis(600);
+
 /// An open run and its display state.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each says one thing of what is shown")]
@@ -137,6 +144,7 @@ pub struct Lab {
     pub other: Option<Box<ComparisonView>>,
     /// What that comparison is about.
     compared: comparison::Compared,
+    /// The run that this one is a changed copy of, if any.
     lineage: changed_run::Lineage,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
@@ -152,6 +160,7 @@ pub struct Lab {
     pub(super) incident: IncidentMode,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
+    /// The state of the explanation screen.
     pub(super) why: Explanations,
     pacing: Pacing,
     tour_progress: lab_experiments::TourProgress,
@@ -180,7 +189,7 @@ struct Pacing {
     playback: Playback,
 }
 
-/// What bounds playback in a recording, where no frame is ever due.
+/// Limits on playback while it is recorded. A recording has no frame deadline to stop the work.
 #[derive(Debug)]
 pub(super) struct RecordingLimits {
     /// How many more events the reruns that mark the causes may simulate.
@@ -260,7 +269,8 @@ impl Lab {
 
     /// Shows the run in the incident view.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
-        // A new lab has recognised most incidents already, and a player tries out each what-if.
+        // `Lab::new` has usually created the player already. Keep it, because creating one tries
+        // out each of the incident's what-ifs.
         if self.incident.shown().is_some_and(|player| std::ptr::eq(player.incident, incident)) {
             return;
         }

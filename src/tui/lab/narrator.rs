@@ -1,4 +1,17 @@
-//! Looks for a walkthrough after each fault or repair, and plays it in place of the follower's own shots.
+//! Finds the walkthrough of the latest fault or repair (the *occasion*), and plays it.
+//!
+//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
+//! *verdict* on the outcome. A *shot* is the plan for animating the messages of one *topic*, such
+//! as a request or an election. The walkthrough's shots replace those that the `follower` would
+//! choose.
+//!
+//! `check_narration` notices a new occasion, `search_walkthrough` runs a copy of the session ahead
+//! to find the events, and `play_walkthrough` paces the clock. The stages are:
+//!
+//! ```text
+//! with events:     Events(0) -> ... -> Events(n) -> Verdict -> Past
+//! without events:  Waiting -> Past
+//! ```
 //!
 //! What is told depends on the clock, so a rewound or replayed run tells the same. All real times
 //! are in microseconds.
@@ -8,17 +21,18 @@ use super::follower::READING_US;
 use super::lab_experiments::ShownLabExperiment;
 use crate::causes::attribution::{Blame, Blames};
 use crate::lab::text::fault_descriptions::lasts;
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::narration::shots::{Forecast, Shot};
-use crate::narration::walkthrough::{Occasion, Walkthrough};
-use crate::sim::script::directive::Cue;
+use crate::narration::walkthrough::{FaultChange, Walkthrough};
+use crate::sim::script::directive::ScriptLine;
 use crate::sim::{FaultId, Instant, Span};
-use crate::tui::overview::focus::{Narration, Stage};
+use crate::tui::overview::focus::{Narration, Progress};
 
-/// The time for the last event's sentence, and then for the way to the verdict.
+/// The least time for which the last event's sentence is shown.
 const LAST_EVENT_US: u64 = 2_200_000;
+/// The most time in which the clock then hurries to the verdict.
 const HURRY_US: u64 = 1_300_000;
-/// The time for which the verdict is shown with its events, before the stage moves on.
+/// The time for which the verdict is shown with its events, before the picture moves on.
 const VERDICT_US: u64 = 6_000_000;
 /// The most steps that are simulated for one search.
 const STEPS_MAX: u64 = 50_000;
@@ -26,7 +40,7 @@ const STEPS_MAX: u64 = 50_000;
 /// The latest fault or repair of a run.
 #[derive(Debug, PartialEq)]
 struct LatestOccasion {
-    occasion: Occasion,
+    occasion: FaultChange,
     branch: String,
     /// Whether there has been another input since, which would change the events too.
     is_overtaken: bool,
@@ -62,7 +76,7 @@ impl Narrator {
         self.narration.as_ref().map(|narration| &narration.walkthrough)
     }
 
-    pub fn stage(&self) -> Option<Stage> {
+    pub fn stage(&self) -> Option<Progress> {
         self.narration.as_ref().map(|narration| narration.stage)
     }
 
@@ -77,7 +91,7 @@ impl Narrator {
     }
 
     fn begin(&mut self, walkthrough: Walkthrough, now: Instant) {
-        self.narration = Some(Narration { walkthrough, stage: Stage::Waiting });
+        self.narration = Some(Narration { walkthrough, stage: Progress::Waiting });
         self.search = None;
         self.jump_to(now);
     }
@@ -87,11 +101,11 @@ impl Narrator {
         let Some(Narration { walkthrough, stage }) = &mut self.narration else { return };
         let past_events = walkthrough.events.partition_point(|event| event.at <= now);
         *stage = if now > walkthrough.verdict_at {
-            Stage::Past
+            Progress::Past
         } else if walkthrough.events.is_empty() {
-            Stage::Waiting
+            Progress::Waiting
         } else {
-            Stage::Events(past_events)
+            Progress::Events(past_events)
         };
         self.shown_us = 0;
     }
@@ -108,7 +122,7 @@ impl Narrator {
     /// Goes to the verdict, even if some events have not had their time.
     pub fn conclude(&mut self) {
         if let Some(Narration { walkthrough, stage }) = &mut self.narration {
-            *stage = if walkthrough.events.is_empty() { Stage::Past } else { Stage::Verdict };
+            *stage = if walkthrough.events.is_empty() { Progress::Past } else { Progress::Verdict };
         }
     }
 
@@ -119,24 +133,24 @@ impl Narrator {
         let Some(stage) = next_stage(narration, now, self.shown_us) else { return false };
         narration.stage = stage;
         self.shown_us = 0;
-        stage != Stage::Past
+        stage != Progress::Past
     }
 }
 
 /// Returns the stage that is due once the current one has been shown for `shown_us`, if any is.
-fn next_stage(narration: &Narration, now: Instant, shown_us: u64) -> Option<Stage> {
+fn next_stage(narration: &Narration, now: Instant, shown_us: u64) -> Option<Progress> {
     let walkthrough = &narration.walkthrough;
     let is_verdict_due = walkthrough.verdict_at <= now;
     match narration.stage {
-        Stage::Events(count) => match walkthrough.events.get(count) {
+        Progress::Events(count) => match walkthrough.events.get(count) {
             Some(next) if next.at <= now && shown_us >= READING_US => {
-                Some(Stage::Events(count + 1))
+                Some(Progress::Events(count + 1))
             }
-            None if is_verdict_due && shown_us >= LAST_EVENT_US => Some(Stage::Verdict),
+            None if is_verdict_due && shown_us >= LAST_EVENT_US => Some(Progress::Verdict),
             _ => None,
         },
-        Stage::Waiting if is_verdict_due => Some(Stage::Past),
-        Stage::Verdict if shown_us >= VERDICT_US => Some(Stage::Past),
+        Progress::Waiting if is_verdict_due => Some(Progress::Past),
+        Progress::Verdict if shown_us >= VERDICT_US => Some(Progress::Past),
         _ => None,
     }
 }
@@ -144,10 +158,12 @@ fn next_stage(narration: &Narration, now: Instant, shown_us: u64) -> Option<Stag
 impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
     fn latest_occasion(&self) -> Option<LatestOccasion> {
-        let tour = Tour::of(&self.session)?;
-        let occasion = Occasion::latest(&self.session)?;
+        let tour = ProtocolExperiments::of(&self.session)?;
+        let occasion = FaultChange::latest(&self.session)?;
 
-        // A scenario with other settings has a point of its own, and a recording has little time.
+        // Skip a scheduled fault in a scenario with other settings, which is meant to show
+        // something else. A recording has time for a walkthrough only if the run has a single
+        // input.
         let is_plain = occasion.fault.is_users() || tour.has_default_settings(&self.session);
         let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
         if !is_plain || !has_time {
@@ -156,8 +172,9 @@ impl Lab {
 
         let mut later_inputs =
             self.session.past_inputs().iter().filter(|timed| timed.at > occasion.at);
-        let is_overtaken = later_inputs
-            .any(|timed| Cue::of(&timed.input).is_none_or(|cue| !cue.sentence.only_moves_clock()));
+        let is_overtaken = later_inputs.any(|timed| {
+            ScriptLine::from_input(&timed.input).is_none_or(|cue| !cue.sentence.only_moves_clock())
+        });
         Some(LatestOccasion { occasion, branch: self.session.branch().to_owned(), is_overtaken })
     }
 
@@ -196,10 +213,10 @@ impl Lab {
     }
 
     /// Prepares the search for the events that follow `occasion`. It ends before the next input.
-    fn walkthrough_search(&self, occasion: &Occasion) -> Search {
+    fn walkthrough_search(&self, occasion: &FaultChange) -> Search {
         let history = self.session.fault_history(occasion.fault.id);
         let first_record = match history.healed {
-            Some((record, _)) if occasion.is_repair => record,
+            Some(healed) if occasion.is_repair => healed.record,
             _ => history.injected,
         };
 
@@ -255,11 +272,11 @@ impl Lab {
         narrator.shown_us = waited_us;
     }
 
-    /// Returns the marks of the faults. A walkthrough's fault is not cleared before its verdict,
-    /// because the harm may be yet to come.
+    /// Returns which faults are marked as causes, and which as harmless. A walkthrough's fault is
+    /// not marked as harmless before its verdict, because the harm may be yet to come.
     pub(super) fn blames(&self) -> Blames {
         let mut blames = self.attribution.blames();
-        if let Some(Narration { walkthrough, stage: Stage::Events(_) }) =
+        if let Some(Narration { walkthrough, stage: Progress::Events(_) }) =
             &self.pacing.narrator.narration
             && !walkthrough.occasion.is_repair
         {
@@ -275,11 +292,12 @@ impl Lab {
         let Some(narration) = &narrator.narration else {
             return narrator.is_searching();
         };
-        // A transaction that has ended in two ways stays on the stage.
+        // A transaction with two different outcomes stays in the picture, unless an input is to
+        // come.
         let is_pinned = self.session.facts().runs_transactions
             && narration.walkthrough.is_unsafe
             && self.session.next_input().is_none();
-        narration.has_stage() || is_pinned
+        narration.controls_picture() || is_pinned
     }
 
     /// Returns the time to which this tick of the walkthrough plays.
@@ -300,8 +318,8 @@ impl Lab {
         // Participants remember how a transaction ended, so its picture never goes out of date.
         let is_lasting = self.session.facts().runs_transactions
             && (walkthrough.lab_experiment.is_some() || walkthrough.is_unsafe);
-        let are_events_read =
-            *stage == Stage::Events(walkthrough.events.len()) && narrator.shown_us >= LAST_EVENT_US;
+        let are_events_read = *stage == Progress::Events(walkthrough.events.len())
+            && narrator.shown_us >= LAST_EVENT_US;
         let verdict_at = walkthrough.verdict_at;
         if !are_events_read || now >= verdict_at {
             let shot = is_lasting.then(|| last_shot.clone());
@@ -311,14 +329,16 @@ impl Lab {
         // Only the verdict is left, so hurry to it.
         let gap = verdict_at.since(last_shot.ends);
         let topic = last_shot.topic();
-        if !topic.is_passing() && !topic.is_news() && walkthrough.lab_experiment.is_none() {
-            // Such a shot would still list its messages beneath the verdict, seconds later.
+        if !topic.is_short_lived() && !topic.is_gossiped() && walkthrough.lab_experiment.is_none() {
+            // Remove the shot, or its messages would still be listed beneath the verdict seconds
+            // later.
             self.pacing.follower.focus.shot = None;
         }
         if !is_lasting {
             self.leave_shots();
         }
         self.pace.catch_up(gap, HURRY_US);
+        // Cover the gap in `HURRY_US`, but never play slower than real time.
         let tick = Span(gap.0.max(HURRY_US) * real_us / HURRY_US);
         Some(verdict_at.min(now + tick))
     }

@@ -1,4 +1,7 @@
 //! Compares the run with the next smaller or larger value of a number.
+//!
+//! A `Dial` is the numeric setting that a comparison changes, such as `nodes = 5`. *Turning* it
+//! steps to the next value that the run accepts.
 
 use super::Lab;
 use super::incident_player::SeekTarget;
@@ -10,7 +13,7 @@ use crate::sim::Instant;
 
 impl Lab {
     /// Returns the number of the comparison that is shown, if it has one.
-    pub(crate) fn dial(&self) -> Option<&Dial> {
+    pub(crate) fn compared_number(&self) -> Option<&Dial> {
         let is_shown = match self.incident.shown() {
             Some(player) => player.compared_what_ifs.is_empty(),
             None => self.is_comparing(),
@@ -20,6 +23,8 @@ impl Lab {
 
     /// Returns the dial after one step, unless the run accepts no value in that direction.
     pub(crate) fn turned(&self, dial: &Dial, direction: Direction) -> Option<Dial> {
+        // Some of the protocol's numbers limit each other, so one may have to move with the dial,
+        // as a heartbeat does with a timeout.
         let partners = numbers::protocol_paths(&self.session.scenario().protocol);
         dial.turned(direction, &Settings::of(&self.session), &partners)
     }

@@ -50,12 +50,14 @@ impl Lab {
     /// Opens whatever is selected: moves the run to a selected event, or shows a selected node or
     /// client in the inspector.
     pub(crate) fn open_selection(&mut self) {
+        // In a comparison, go to where the two runs first differ.
         if let Some(comparison) = self.comparison()
             && let Some(divergence) = comparison.twin.shared.parting
         {
             self.seek(Seek::Time(divergence.at));
             return;
         }
+        // In the sequence diagram, open the selected event, or close it again.
         if self.shows_rows() && self.event.is_some() {
             let is_open = self.picture == Picture::SpaceTime(self.event);
             let opened_event = if is_open { None } else { self.event };

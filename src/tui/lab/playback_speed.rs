@@ -1,6 +1,11 @@
 //! Playback speed: the ratio of virtual time to wall-clock time, in integer arithmetic.
 //!
 //! This module does not read a clock. The caller reports the elapsed time.
+//!
+//! The speed is one of a fixed list. It is automatic until the user sets it, and the automatic
+//! speed moves up and down the list from a base speed that suits the protocol. A *shot* is the
+//! animation of one request or election, which has a timing of its own. The lab is *at rest* when
+//! the user is not waiting for the result of a fault.
 
 use super::auto_speed::RecommendedSpeed;
 #[doc(hidden)]
@@ -66,6 +71,7 @@ pub(crate) enum EventProximity {
 /// The playback speed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlaybackSpeed {
+    /// Index in `SPEEDS` of the current speed.
     chosen: usize,
     /// Index in `SPEEDS` of the base speed in automatic mode, or `None` if the user set the speed.
     auto_base: Option<usize>,
@@ -79,6 +85,7 @@ pub struct PlaybackSpeed {
     remainder: u64,
     /// The speed actually achieved recently, in thousandths of real time. 0 until measured.
     measured: u64,
+    /// Whether the last tick fell short of the current speed.
     behind: bool,
     /// Whether a shot sets the speed, which then varies from message to message.
     is_in_shot: bool,
@@ -125,8 +132,8 @@ impl PlaybackSpeed {
         }
     }
 
-    /// Like `take_at_most`, but also slows a short `span` down, as far as the speed at rest, so that
-    /// its messages can be followed. Returns whether it did.
+    /// Like `take_at_most`, but also slows a short `span` down, as far as the speed at rest, so
+    /// that its messages can be followed. Returns whether it did.
     pub(crate) fn fill(&mut self, span: Span) -> bool {
         self.take_at_most(span);
         if self.auto_base != Some(DEFAULT_SPEED) {
@@ -162,7 +169,7 @@ impl PlaybackSpeed {
         self.recommended = RecommendedSpeed::Steady;
         self.is_in_shot = false;
 
-        // The mean latency is about half of the longest.
+        // `latency` is the longest. The mean is about half of it, and has to last `FOLLOWED_US`.
         let is_slow_enough = |speed: &usize| latency.0 * SPEEDS[*speed].real >= FOLLOWED_US * 2;
         self.chosen = if base == DEFAULT_SPEED {
             (REST_SPEED..=DEFAULT_SPEED).rfind(is_slow_enough).unwrap_or(REST_SPEED)
@@ -182,7 +189,8 @@ impl PlaybackSpeed {
         self.is_in_shot = true;
     }
 
-    /// Returns whether the user has chosen a speed above real time, at which nothing can be followed.
+    /// Returns whether the user has chosen a speed above real time, at which nothing can be
+    /// followed.
     pub(super) const fn is_racing(&self) -> bool {
         self.is_by_hand() && self.chosen > REAL_TIME
     }
@@ -193,6 +201,7 @@ impl PlaybackSpeed {
         if self.is_by_hand() {
             return;
         }
+        // The last entry is full speed, which is left out.
         let fastest_limited = SPEEDS.len() - 2;
         let is_fast_enough =
             |speed: &usize| span.0 <= real_us.saturating_mul(SPEEDS[*speed].simulated);
@@ -216,9 +225,9 @@ impl PlaybackSpeed {
     pub(super) fn follow_incident(&mut self, proximity: EventProximity) {
         if self.auto_base.is_some() {
             self.chosen = match proximity {
-                EventProximity::High => REAL_TIME - 1,
-                EventProximity::Normal => REAL_TIME + 1,
-                EventProximity::Low => REAL_TIME + 3,
+                EventProximity::High => REAL_TIME - 1,   // half of real time
+                EventProximity::Normal => REAL_TIME + 1, // 2 times real time
+                EventProximity::Low => REAL_TIME + 3,    // 10 times real time
             };
         }
     }

@@ -1,4 +1,15 @@
-//! The pages of the explanation screen: the subject's steps, its causes, and the run's other failures.
+//! Chooses the pages of the explanation screen, and the picture for each of their sentences.
+//!
+//! A *finding* is an error or a violation that a property checker reports. An *episode* is a group
+//! of related findings. A *walkthrough* is the two to four key events (*steps*) that follow a fault
+//! or a repair, and a *verdict* on the outcome. The *subject* is what the lab is explaining: the
+//! latest walkthrough, and the finding that the *headline* (the status above the cluster) names.
+//!
+//! The pages are, in order:
+//!
+//! 1. The `Recap`, which repeats the walkthrough, if there is one to show.
+//! 2. The causes of the finding that the user selected, and of the subject's findings.
+//! 3. The causes of the run's other failures, newest first.
 
 use super::Lab;
 use super::recap::{Entry, Recap};
@@ -25,7 +36,7 @@ pub(crate) struct Questions {
     headline: Option<HeadlineFinding>,
     /// The service graph as it is now, if its clients still suffer.
     graph: Option<Still>,
-    /// Whether the steps lead from a lie to the headline's finding.
+    /// Whether the steps lead from a Byzantine node's false message to the headline's finding.
     follows_lie: bool,
     pub page: usize,
 }
@@ -34,7 +45,7 @@ pub(crate) struct Questions {
 #[derive(Debug)]
 struct HeadlineFinding {
     finding: Finding,
-    /// The stage at the finding's moment.
+    /// A picture of the cluster at the finding's moment.
     stage: Still,
 }
 
@@ -55,7 +66,8 @@ impl Question {
         }
     }
 
-    /// Asks about the headline's finding, which stands for its episode's others of the same property.
+    /// Asks about the headline's finding, which stands for its episode's others of the same
+    /// property.
     fn about_headline(asked: &Finding, episodes: &[Episode]) -> Question {
         let mut question = Question::about_only(asked);
         if let Some(episode) = episodes.iter().find(|episode| episode.holds(asked)) {
@@ -103,6 +115,7 @@ impl<'a> Sentence<'a> {
     }
 }
 
+/// The picture for a sentence: a sequence diagram, the cluster at one moment, or a chart.
 #[derive(Clone, Copy)]
 pub(crate) enum Evidence<'a> {
     Messages(&'a Diagram),
@@ -115,7 +128,7 @@ impl<'a> Evidence<'a> {
         match &entry.illustration {
             Some(Illustration::Messages(diagram)) => Evidence::Messages(diagram),
             Some(Illustration::Stage(still)) => Evidence::Stage(still),
-            None => Evidence::Chart(&Exhibit::Lanes),
+            None => Evidence::Chart(&Exhibit::FailureChart),
         }
     }
 }
@@ -143,13 +156,15 @@ impl Questions {
         questions.add_other_pages(&episodes);
         questions.choose_pictures(run, subject);
 
-        // The causes of a failure may be about another fault than the walkthrough is.
+        // Add the recap if it has steps to show, or there is no finding to explain. Add it too if
+        // the other pages may blame another fault, since only the recap is then about this one.
         let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
         let may_blame_other_fault = is_latent || subject.is_cleared || run.other_fault().is_some();
         if !subject.steps().is_empty() || first_finding.is_none() || may_blame_other_fault {
             let containment = Containment::of(run, subject.steps());
             questions.recap = Recap::of(run, subject, containment.as_ref());
-            // Going back to a step selects its record, which may have a finding too.
+            // Open on the selected finding's page. But going back to a step selects its record too,
+            // so stay on the recap if the finding is at a step.
             if let Some(selected) = selected
                 && !subject.steps().iter().any(|step| step.record() == selected.event)
             {
@@ -233,7 +248,8 @@ impl Questions {
     ) -> Evidence<'a> {
         let default_evidence = diagram.map_or(Evidence::Chart(&line.exhibit), Evidence::Messages);
 
-        // The lanes do not show which service has failed.
+        // The chart of failures does not show which service has failed, so show the service graph
+        // for the deciding sentence. Charts of load and throughput stay.
         if let Some(graph) = &self.graph
             && let Evidence::Chart(exhibit) = default_evidence
             && line.is_deciding
@@ -247,7 +263,8 @@ impl Questions {
             return default_evidence;
         };
         let is_onset = matches!(line.exhibit, Exhibit::Onset(..));
-        // A liar's first message is mostly an ordinary one, whereas the first step has the lie that mattered.
+        // A Byzantine node's first message is usually an ordinary one. Show the walkthrough's first
+        // step instead, which has the false message that mattered.
         if let Some(recap) = &self.recap
             && self.follows_lie
             && (is_onset || line.stage == Stage::Fault)
@@ -255,7 +272,8 @@ impl Questions {
             return Evidence::of_entry(&recap.entries[recap.start()]);
         }
 
-        // No message shows a wait, such as that of a blocked transaction.
+        // An event without messages is a wait, such as that of a blocked transaction. Show the
+        // cluster's state instead.
         let is_event = is_onset || matches!(line.exhibit, Exhibit::Event(..));
         if diagram.is_none() && is_event && line.stage != Stage::Fault {
             return Evidence::Stage(&headline.stage);
@@ -264,7 +282,8 @@ impl Questions {
     }
 }
 
-/// Returns the latest error that a mechanism has masked, unless the subject's walkthrough accounts for that.
+/// Returns the latest error that a mechanism has masked, unless the subject's walkthrough accounts
+/// for that.
 fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
     if !subject.steps().is_empty() {
         return None;
@@ -277,8 +296,8 @@ fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
 }
 
 impl Lab {
-    /// Returns whether a later page waits for its reruns. Until they are done, the trace may suggest
-    /// a fault that the first page has just left out.
+    /// Returns whether a later page waits for its reruns. Until they are done, the trace may
+    /// suggest a fault that the first page has just left out.
     pub(crate) fn is_cause_withheld(&self) -> bool {
         self.why.questions.page > 0 && self.faults.len() > 1 && self.inquiry.is_some()
     }

@@ -1,11 +1,27 @@
-//! The steps of a walkthrough once more, within the chain of fault, error and failure.
+//! Builds the *recap*, the first page of the explanation screen. It repeats a walkthrough as a
+//! chain from fault to error to failure.
+//!
+//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
+//! *verdict* on the outcome. A *finding* is an error or a violation that a property checker
+//! reports. The *subject* is what the lab is explaining: the latest walkthrough, and the finding
+//! that the *headline* (the status above the cluster) names.
+//!
+//! The page has a question as its title, such as "How was F1 contained?", and then these entries,
+//! any of which may be missing:
+//!
+//! 1. The fault, and others that were active at the same time.
+//! 2. The fault's immediate error, if the steps do not begin with an error.
+//! 3. The steps, numbered and each with a picture.
+//! 4. The subject's finding, if no step states it.
+//! 5. The failure.
+//! 6. The mechanism that contained the fault, or limited its harm.
 
 use std::borrow::Cow;
 
 use crate::english;
 use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
 use crate::lab::text::values::ValueNames;
-use crate::lab::text::{fault_descriptions, statements};
+use crate::lab::text::{fault_descriptions, fault_sequence, findings};
 use crate::lab::{FaultStatus, Seek, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
@@ -20,14 +36,15 @@ use crate::tui::widgets::assessment_text;
 
 /// The most faults that the first sentence names.
 const FAULTS_MAX: usize = 3;
-/// For how many hops after a step its messages may still be on their way.
+/// How long after a step its messages may still be in flight, in usual message delays.
 const ARRIVAL_HOPS: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Recap {
+    /// The page's title.
     pub question: String,
     pub entries: Vec<Entry>,
-    /// The property of the finding that an entry states, if one does.
+    /// The property of the finding that the page is about, if any.
     pub property: Option<&'static str>,
     /// Whether an entry states that requests have suffered.
     pub has_outage: bool,
@@ -37,17 +54,20 @@ pub(crate) struct Recap {
     pub verdict: Option<String>,
 }
 
+/// One sentence of the page.
 #[derive(Debug)]
 pub(crate) struct Entry {
+    /// The sentence's role in the chain, such as fault, error or failure.
     pub link: Link,
     pub text: String,
     pub at: Instant,
-    /// Without one, the lanes are shown.
+    /// The sentence's own picture. Without one, the chart of the run's failures is shown.
     pub illustration: Option<Illustration>,
 }
 
 impl Recap {
-    /// Returns `None` if the subject has no walkthrough.
+    /// Builds the page. `containment` is the mechanism that stopped the fault, if one did. Returns
+    /// `None` if the subject has no walkthrough.
     pub fn of(
         run: &Assessment<'_>,
         subject: &Subject,
@@ -57,6 +77,8 @@ impl Recap {
         let id = walkthrough.occasion.fault.id;
         let mut recap = Recap { question: format!("What has {id} done?"), ..Recap::default() };
         recap.add_faults(run, walkthrough);
+
+        // A latent fault has had no effect yet, so the chain ends before any error.
         let is_latent = run.fault()?.activated.is_none();
         if is_latent {
             recap.add(Link::Error, &format!("none: the run is the same without {id}"), run.now);
@@ -66,22 +88,29 @@ impl Recap {
         let verdict = Verdict::of(run, None);
         recap.guarantee = verdict.and_then(|verdict| wording::formal(run.session, verdict));
         recap.verdict = verdict.map(wording::verdict);
+
         recap.add_steps(run.session, walkthrough);
-        recap.add_direct_error(run, walkthrough);
+        recap.insert_direct_error(run, walkthrough);
+
+        // A rerun without this fault had the same failures, so do not list them as its result.
         if subject.is_cleared {
             let text = format!("none of its own: {}", wording::cleared(id));
             recap.add(Link::Failure, &text, run.now);
             return Some(recap);
         }
 
-        // Beside a repair, the harm of a fault that goes on would read as the repair's.
+        // If this fault was repaired while another is still active, leave out the harm. The learner
+        // would take the other fault's harm for a result of the repair.
         if !is_repair_beside_other_fault(run, walkthrough) {
-            recap.add_harm(run, subject, walkthrough);
+            recap.ask_and_state_finding(run, subject, walkthrough);
+            recap.add_first_failure(run, subject);
         }
         if let Some(containment) = containment {
             recap.add_containment(run.session, containment);
         }
 
+        // If the headline names a finding, or the steps lead to a violation, keep the question
+        // about that. Otherwise, fit the question to the end of the chain.
         let is_about_finding =
             recap.property.is_some() && (subject.finding.is_some() || walkthrough.is_unsafe);
         if !is_about_finding {
@@ -101,20 +130,41 @@ impl Recap {
         self.add(link, &wording::containment(session, containment), containment.evidence.at());
     }
 
-    /// Adds the violation and the failure that have come with the fault.
-    fn add_harm(&mut self, run: &Assessment<'_>, subject: &Subject, walkthrough: &Walkthrough) {
-        // The steps may go on from the headline's violation to a client's failure.
+    /// Makes the subject's finding, if any, the page's question. Also adds an entry for the
+    /// finding, unless a step states it already.
+    fn ask_and_state_finding(
+        &mut self,
+        run: &Assessment<'_>,
+        subject: &Subject,
+        walkthrough: &Walkthrough,
+    ) {
+        // Prefer the violation that ends the steps, because they may go on from the headline's
+        // violation to a client's failure. Skip a violation that is older than the fault.
         if let Some(finding) = walkthrough.last_violation().or(subject.finding.as_ref())
             && !subject.is_earlier(finding)
         {
-            self.add_finding(run.session, walkthrough, finding);
-        }
+            let phrases =
+                findings::failure_text(run.session, finding, &ValueNames::of_run(run.session));
+            self.property = Some(finding.property);
+            self.question = question_about_finding(walkthrough, phrases.question);
 
+            let is_stated = walkthrough.events.iter().any(|step| states_finding(&step.fact));
+            if !is_stated {
+                let sequel = phrases.sequel.map(|sequel| sequel.text);
+                let text = describe_finding(finding, walkthrough, phrases.statement, sequel);
+                self.add_finding(run.session, finding, text);
+            }
+        }
+    }
+
+    /// Adds the first failure since the fault, skipping violations that are older than the fault.
+    fn add_first_failure(&mut self, run: &Assessment<'_>, subject: &Subject) {
         let is_earlier = |failure: &Failure<'_>| {
             failure.finding().is_some_and(|finding| subject.is_earlier(finding))
         };
         let first_new = run.current.failures.iter().find(|failure| !is_earlier(failure));
         let Some(mut failure) = first_new.cloned() else { return };
+        // Of several violations of one property, name the same one as the headline does.
         if let FailureKind::Violation(latest) = failure.kind {
             failure.kind = FailureKind::Violation(subject.in_place_of(latest));
         }
@@ -127,12 +177,13 @@ impl Recap {
             || (self.has_outage && Harm::of(finding).is_some_and(Harm::is_outage))
     }
 
-    /// Returns the place of the first step, or else of the fault.
+    /// Returns the index of the entry that is selected at first: the first with a picture, or else
+    /// the fault.
     pub fn start(&self) -> usize {
         self.entries.iter().position(|entry| entry.illustration.is_some()).unwrap_or(0)
     }
 
-    /// Returns the place of the last error or failure up to `at` that has a picture of its own.
+    /// Returns the index of the last error or failure up to `at` that has a picture of its own.
     pub fn last_picture(&self, at: Instant) -> Option<usize> {
         self.entries.iter().rposition(|entry| {
             matches!(entry.link, Link::Error | Link::Failure)
@@ -145,7 +196,7 @@ impl Recap {
         self.entries.push(Entry { link, text: english::sentence(text), at, illustration: None });
     }
 
-    /// Names the walkthrough's fault, and those that share its page.
+    /// Adds one entry that names the walkthrough's fault, and any that were active with it.
     fn add_faults(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
         let fault = &walkthrough.occasion.fault;
         let is_latent = run.session.fault_history(fault.id).activated.is_none();
@@ -157,13 +208,14 @@ impl Recap {
         }
 
         let ids = involved_faults(run, walkthrough);
-        if let Some((at, text)) = fault_descriptions::sequence(run.session, &ids, run.now) {
-            self.add(Link::Fault, &text, at);
+        if let Some(sequence) = fault_sequence::sequence(run.session, &ids, run.now) {
+            self.add(Link::Fault, &sequence.text, sequence.start);
         }
     }
 
-    /// Completes the chain if the steps go from the fault straight to the reaction or the failure.
-    fn add_direct_error(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
+    /// Inserts the fault's immediate error after the fault and any routine steps, unless the next
+    /// step is an error already. Call this after `add_steps`.
+    fn insert_direct_error(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
         let is_opening = |entry: &Entry| matches!(entry.link, Link::Fault | Link::Routine);
         let error_index = self.entries.iter().take_while(|entry| is_opening(entry)).count();
         if self.entries.get(error_index).is_some_and(|entry| entry.link == Link::Error) {
@@ -177,12 +229,15 @@ impl Recap {
         self.entries.insert(error_index, entry);
     }
 
+    /// Adds a numbered entry for each step. `present` is the run as it is now.
     fn add_steps(&mut self, present: &Session, walkthrough: &Walkthrough) {
         for (number, step) in (1..).zip(&walkthrough.events) {
-            // A long run forgets its oldest records, and a rewind brings them back.
+            // A long run drops its oldest trace records. If this step's record is gone, rewind a
+            // copy of the run to just after the step, which restores it.
             let mut session = Cow::Borrowed(present);
             if present.record(step.record()).is_none() {
-                let after_arrivals = Instant(step.at.0 + ARRIVAL_HOPS * present.hop().0);
+                let after_arrivals =
+                    Instant(step.at.0 + ARRIVAL_HOPS * present.usual_message_delay().0);
                 session.to_mut().seek(Seek::Time(after_arrivals));
             }
 
@@ -196,34 +251,8 @@ impl Recap {
         }
     }
 
-    /// Asks about the headline's finding, and adds what the steps leave unsaid about it.
-    fn add_finding(&mut self, session: &Session, walkthrough: &Walkthrough, finding: &Finding) {
-        let steps = &walkthrough.events;
-        let phrases = statements::of(session, finding, &ValueNames::of_run(session));
-        self.property = Some(finding.property);
-
-        // A participant's finding is about its oldest transaction, which may be another.
-        let is_blocked = steps.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
-        self.question = if is_blocked {
-            "Why are the participants blocked?".to_owned()
-        } else {
-            phrases.question
-        };
-        if steps.iter().any(|step| states_finding(&step.fact)) {
-            return;
-        }
-
-        // Unless the steps lead to it, it would read as their result.
-        let statement = if is_later_than_steps(finding, walkthrough) {
-            format!("later, {}", phrases.statement)
-        } else {
-            phrases.statement
-        };
-        let mut text = english::sentence(&statement);
-        if let Some((_, sequel)) = phrases.sequel {
-            text = format!("{text} {}", english::sentence(&sequel));
-        }
-
+    /// Adds the entry for a finding, with a picture of the cluster at that moment.
+    fn add_finding(&mut self, session: &Session, finding: &Finding, text: String) {
         let moment = Moment::of_finding(session, finding);
         self.entries.push(Entry {
             link: if finding.grade == Severity::Failure { Link::Failure } else { Link::Error },
@@ -233,6 +262,8 @@ impl Recap {
         });
     }
 
+    /// Adds the entry for a failure: its name, whether it is over, and its size. A failure without
+    /// a finding is an outage, which is dated by the last request that suffered.
     fn add_failure(&mut self, run: &Assessment<'_>, failure: &Failure<'_>) {
         let requests = &run.current.requests;
         let at = if let Some(finding) = failure.finding() {
@@ -255,8 +286,8 @@ impl Recap {
     }
 }
 
-/// Lists the walkthrough's fault and those that have acted beside it. A repair has only its
-/// own as long as another goes on, because its page then leaves the harm out.
+/// Lists the walkthrough's fault and the newest others that were active with it. A repaired fault
+/// is listed alone while another is active, because its page then omits the harm.
 fn involved_faults(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
     let fault = &walkthrough.occasion.fault;
     if is_repair_beside_other_fault(run, walkthrough) {
@@ -291,12 +322,41 @@ fn describe_direct_error(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Opt
     };
 
     let description = assessment_text::error(run, &error);
-    // Beside another fault, an error of the same name may go on, so its detail is left out.
+    // Omit the detail while another fault is active, since that fault may be causing an error of
+    // the same name.
     match description.details.first() {
         Some(detail) if run.other_fault().is_none() => {
             Some(format!("{} ({detail})", description.title))
         }
         _ => Some(description.title),
+    }
+}
+
+/// Returns the page's title for a finding whose own question is `default`.
+fn question_about_finding(walkthrough: &Walkthrough, default: String) -> String {
+    // A blocked participant's finding names its oldest transaction, which may not be the one in the
+    // steps. So ask without naming a transaction.
+    let steps = &walkthrough.events;
+    let is_blocked = steps.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
+    if is_blocked { "Why are the participants blocked?".to_owned() } else { default }
+}
+
+/// Joins a finding's `statement` and any follow-up statement, `sequel`, into an entry's text.
+fn describe_finding(
+    finding: &Finding,
+    walkthrough: &Walkthrough,
+    mut statement: String,
+    sequel: Option<String>,
+) -> String {
+    // Prefix "later" if the steps did not cause the finding, so that the learner does not assume
+    // they did.
+    if is_later_than_steps(finding, walkthrough) {
+        statement = format!("later, {statement}");
+    }
+    let text = english::sentence(&statement);
+    match sequel {
+        Some(sequel) => format!("{text} {}", english::sentence(&sequel)),
+        None => text,
     }
 }
 
@@ -347,7 +407,8 @@ fn better_question(
         return Some(format!("How was {fault} contained?"));
     }
 
-    // The answer to the remaining questions may be the other fault.
+    // Ask neither of the questions below while another fault is active, because their answer may be
+    // that fault.
     if run.other_fault().is_some() {
         return None;
     }

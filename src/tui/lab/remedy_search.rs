@@ -1,5 +1,8 @@
 //! Searches for changes that would have prevented a failure, and for the point at which it became
 //! likely. The search runs incrementally while the explanation is open.
+//!
+//! It has two phases. The first reruns the scenario with each candidate change. The second reruns
+//! it with other random seeds, to estimate the failure's probability over time.
 
 use crate::causes::counterfactual::confirm_remedy::Fix;
 use crate::causes::counterfactual::remedy_search::Outcome;
@@ -40,7 +43,7 @@ pub struct RemedySearch {
     pub jumped: Option<(u64, u64)>,
 }
 
-/// What `w` and `f` say if no candidate helped.
+/// What the keys `w` (why) and `f` (fix) say if no candidate helped.
 pub(crate) const NO_FIX: &str = "No fix was found: no setting that was tried helped consistently.";
 
 impl RemedySearch {
@@ -105,6 +108,7 @@ impl RemedySearch {
             self.odds.get_or_insert_default();
             return true;
         };
+        // The second phase has not begun, so the results of the first are not recorded yet.
         if self.probability.is_none() {
             self.record_fixes(chain);
         }
@@ -135,6 +139,7 @@ impl RemedySearch {
         }
         self.dormant = candidates.dormant(chain, &remedies);
 
+        // Take the first change that is safe and confirmed, and prevents or reduces the failure.
         let best = remedies.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
         self.is_partial = best.is_some_and(|remedy| remedy.outcome == Outcome::Less);
         self.best = best.map(|remedy| remedy.change.clone());
@@ -147,8 +152,8 @@ impl RemedySearch {
     }
 }
 
-/// Returns whether `chain` explains `finding`. A chain can explain several failures besides its main
-/// finding.
+/// Returns whether `chain` explains `finding`. A chain can explain several failures besides its
+/// main finding.
 fn explains(chain: &Chain, finding: &Finding) -> bool {
     chain.finding.same(finding) || chain.failures.iter().any(|failure| failure.same(finding))
 }

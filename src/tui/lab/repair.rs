@@ -1,4 +1,9 @@
 //! The user's own repair of an incident: the run with it, and what the screen says about it.
+//!
+//! An *incident* is a model of a real outage, and its *baseline* is the run that models the real
+//! day. Its file lists the possible repairs. Making one starts a new session whose scenario has the
+//! repair scheduled at the present moment. A *sample* is one minute of the outage, and a *what-if*
+//! is a change to the baseline that the file proposes.
 
 use super::Lab;
 use super::incident_player::{IncidentPlayer, SeekTarget, sample_at, time_of_sample};
@@ -112,6 +117,8 @@ impl Lab {
     /// Returns the incident that the user is free to repair, if its file says how.
     pub(super) fn repairable_incident(&self) -> Option<&IncidentPlayer> {
         let player = self.incident.player()?;
+        // `no_repair` holds the reasons for the times at which no repair is possible. A file
+        // without any does not support repairs.
         let has_repairs = !player.incident.no_repair.is_empty();
         let user_may_act =
             self.user_controls_time() && !self.is_comparing() && !self.is_in_manual_mode();
@@ -169,6 +176,7 @@ impl Lab {
             _ => Repairs { made: Vec::new(), other_changes: old_player.settings(), past: None },
         };
         repairs.add(repair, at);
+        // Count every step before the repair as told.
         repairs.past = Some(past.told_up_to(usize::MAX));
 
         let mut lab = Lab::new(session, self.name.clone());

@@ -18,6 +18,7 @@ impl Lab {
         }
         let command_count = self.session.commands().len();
         let has_new_commands = command_count > self.kept;
+        // In manual mode, delivering a message is a simulation step but not a command.
         let has_new_deliveries = command_count > 0
             && self.session.director().is_some_and(|director| director.is_manual)
             && self.session.frontier().moves > self.saved_steps;

@@ -1,5 +1,7 @@
-//! The search while it holds a setting, such as `nodes=4`: the present value, the names that would
-//! complete it, and why it is refused.
+//! Reads and checks a setting, such as `nodes=4`, that the user types into the search box.
+//!
+//! The form shows the setting's present value, the names that would complete it, and why a value is
+//! refused.
 
 use crate::english;
 use crate::lab::Session;
@@ -10,7 +12,8 @@ use crate::lessons::glossary::contains_words;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The most characters in an entry. The search takes one more, so that a paste is refused and not cut.
+/// The most characters in an entry. The search box accepts one more, so that a long paste is
+/// refused instead of being cut off.
 const ENTRY_MAX: usize = 400;
 
 /// The text of the search, read as comma-separated settings of which the last is being typed.
@@ -132,7 +135,8 @@ impl SettingForm {
     }
 }
 
-/// Lays out what the search says about the entry.
+/// Lays out what the search box says about the entry. If space is short, the paragraphs with the
+/// highest rank (the first argument of `add_paragraph`) are omitted first.
 pub(crate) fn status<'a>(
     form: &Result<SettingForm, &str>,
     entry: &Entry<'_>,

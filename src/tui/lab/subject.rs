@@ -1,4 +1,9 @@
-//! The subject of the open run, as the user has last seen it.
+//! Chooses the subject of the open run, as the user has last seen it.
+//!
+//! The *subject* is what the lab is explaining: the latest walkthrough, and the finding that the
+//! *headline* (the status above the cluster) names. A *walkthrough* is the two to four key events
+//! (*steps*) that follow a fault or a repair, and a *verdict* on the outcome. A *finding* is an
+//! error or a violation that a property checker reports.
 
 use super::Lab;
 use crate::causes::attribution::Blame;
@@ -15,6 +20,8 @@ impl Lab {
         let walkthrough = if uses_walkthrough { self.pacing.narrator.walkthrough() } else { None };
         let mut subject = Subject::choose(run, walkthrough, shown);
 
+        // Clear the fault of blame if the run has failed, but reruns show that it would have
+        // anyway.
         if let Some(walkthrough) = &subject.walkthrough
             && !walkthrough.occasion.is_repair
         {
@@ -40,21 +47,23 @@ impl Lab {
     pub(crate) fn subject(&self) -> Subject {
         let mut subject = self.with_summary(|summary| summary.subject);
         let focus = &self.pacing.follower.focus;
-        if self.running && focus.headline.is_some() && focus.named.is_some() {
-            subject.finding.clone_from(&focus.named);
+        if self.running && focus.headline.is_some() && focus.headline_finding.is_some() {
+            subject.finding.clone_from(&focus.headline_finding);
         }
         subject
     }
 
-    /// Lists what the headline cites, unless the user has stepped to another record, `event`.
+    /// Lists the messages that the narrated violations are about, for the picture to show. Lists
+    /// none if the user has stepped to a record, `event`, other than that of the latest violation.
     pub(super) fn citations(&self, subject: &Subject, event: Option<EventId>) -> Vec<Citation> {
         let Some(narration) = &self.pacing.narrator.narration else { return Vec::new() };
         let mut findings = narration.violations();
-        // A task may reach its goal long after the steps, and its verdict is then about that.
+        // A task may reach its goal long after the steps, and its verdict is then about the goal's
+        // finding. Cite that too, if it is newer than the others and was raised just now.
         if self.has_reached_goal()
             && let Some(finding) = &subject.finding
             && findings.last().is_none_or(|last| last.event < finding.event)
-            && self.scene.now <= finding.at + self.session.hop()
+            && self.scene.now <= finding.at + self.session.usual_message_delay()
         {
             findings.push(finding);
         }
@@ -70,7 +79,8 @@ impl Lab {
         citations
     }
 
-    /// Returns whether the subject is not known yet, because the run or its walkthrough is on its way.
+    /// Returns whether the subject is not known yet, because the run or its walkthrough is on its
+    /// way.
     pub(crate) fn is_subject_pending(&self) -> bool {
         self.jump.is_some() || self.pacing.narrator.is_searching()
     }

@@ -1,4 +1,6 @@
 //! Moves a run by more than one event: to the next event that matters, or to a given time.
+//!
+//! A *key event* is one that matters, as opposed to routine traffic. `key_events` decides which.
 
 use super::Lab;
 use crate::lab::trace_queries::key_events;

@@ -1,8 +1,17 @@
-//! How long the user has been waiting, and for what.
+//! Paces playback so that the user never waits long for a result.
 //!
-//! At rest, the lab plays slowly enough to follow a message. At that speed a verdict would take
-//! minutes, so the clock hurries once the deciding event has been shown, and is there within 15
-//! seconds. A view that follows no topic hurries in two steps, and is there within ten.
+//! The lab normally plays slowly enough to follow a message. At that speed, the *verdict* on a
+//! *change* (a fault or a repair) would take minutes. So a `Wait` counts the real time since the
+//! change, and the clock hurries once the deciding event has been shown. A verdict is reached
+//! within 15 seconds, and a scheduled fault within ten.
+//!
+//! A *shot* is the plan for animating the messages of one *topic*, such as a request or an
+//! election. There is one entry point for each way of playing:
+//!
+//! - `pace_by_narrator` plays the key events that follow a change, which have their own timing.
+//! - `pace_by_follower` plays shots for as long as its `Budget` allows, and then hurries.
+//! - `pace_by_speed` is for views without shots. It plays slowly until `AT_REST_US`, at the
+//!   automatic speed until `WATCHED_US`, and then hurries to arrive by `DEADLINE_US`.
 
 use super::Lab;
 use super::auto_speed::{self, RecommendedSpeed};
@@ -54,7 +63,7 @@ pub(super) struct Wait {
     /// The time of that change, unless the user has moved through time since.
     change: Option<Instant>,
     /// The first record that could be a new change.
-    unseen: EventId,
+    first_unchecked: EventId,
     played_us: u64,
     /// Once the clock hurries, the value of `played_us` by which it has to be there.
     deadline_us: Option<u64>,
@@ -68,13 +77,13 @@ impl Wait {
 
     /// Begins anew, and awaits no verdict on what came before `next`.
     pub fn starting_at(next: EventId) -> Wait {
-        Wait { unseen: next, ..Wait::default() }
+        Wait { first_unchecked: next, ..Wait::default() }
     }
 }
 
 /// The times that lie ahead in a run that the user controls.
 #[derive(Clone, Copy, Debug)]
-struct Ahead {
+struct Upcoming {
     verdict: Option<Instant>,
     /// The next scheduled fault or repair.
     input: Option<Instant>,
@@ -104,6 +113,7 @@ fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
         verdict_at = verdict_at.max(goal_at);
     }
 
+    // While the outcome is open, keep waiting, but for no longer than `RECOVERY_MAX`.
     let recovery_deadline = changed_at + RECOVERY_MAX;
     if lab.scene.now < recovery_deadline && is_outcome_open(lab) {
         verdict_at = verdict_at.max(recovery_deadline);
@@ -132,6 +142,7 @@ fn is_silent(lab: &Lab) -> bool {
     let last_send = records.find(|record| matches!(record.what, EventKind::Sent { .. }));
     let Some(last_send) = last_send else { return true };
 
+    // Measure in real time, since a message stays on the screen for at least `CROSSING_US`.
     let clock = lab.pacing.playback.clock(lab.scene.now, lab.glow());
     let elapsed_us = clock.real_us(lab.scene.now) - clock.real_us(last_send.at);
     elapsed_us > 2 * CROSSING_US as i64
@@ -145,8 +156,9 @@ fn earlier_of(first: Option<Instant>, second: Option<Instant>) -> Option<Instant
 impl Lab {
     /// Notes a new fault or repair. Returns the time of the verdict, if one is awaited.
     fn awaited_verdict(&mut self) -> Option<Instant> {
-        if let Some(changed_at) = self.unseen_change() {
-            // A recording has a limited length, however many faults it has.
+        if let Some(changed_at) = self.new_change() {
+            // A new change restarts the wait, except in a recording, whose length is limited
+            // however many faults it has.
             let continues_wait = self.limits.end.is_some() && self.pacing.wait.change.is_some();
             if !continues_wait {
                 self.pacing.wait = Wait::default();
@@ -155,7 +167,7 @@ impl Lab {
             self.interrupt_shot();
         }
         let next_record = self.session.next_record();
-        self.pacing.wait.unseen = next_record;
+        self.pacing.wait.first_unchecked = next_record;
 
         let verdict_at = verdict_time(self, self.pacing.wait.change?);
         if verdict_at <= self.scene.now {
@@ -166,13 +178,13 @@ impl Lab {
     }
 
     /// Returns the time of the newest fault or repair that the wait has not noted yet.
-    fn unseen_change(&self) -> Option<Instant> {
+    fn new_change(&self) -> Option<Instant> {
         let wait = &self.pacing.wait;
-        let mut unseen =
-            self.past_milestones().take_while(|milestone| milestone.record >= wait.unseen);
-        let change = unseen.find(|milestone| match milestone.what {
+        let mut unchecked =
+            self.past_milestones().take_while(|milestone| milestone.record >= wait.first_unchecked);
+        let change = unchecked.find(|milestone| match milestone.what {
             MilestoneEvent::Injected(_) => true,
-            // The end of a timed fault was part of what the user waited for.
+            // A timed fault that ends by itself is part of the current wait, and no new change.
             MilestoneEvent::Healed(_) => wait.change.is_none() || self.is_input_at(milestone.at),
             _ => false,
         })?;
@@ -180,7 +192,7 @@ impl Lab {
     }
 
     /// Adds a tick to the wait, and returns what the user waits for.
-    fn advance_wait(&mut self, real_us: u64) -> Ahead {
+    fn advance_wait(&mut self, real_us: u64) -> Upcoming {
         let verdict = self.awaited_verdict();
         let input = self.session.next_input().map(|next| next.at).filter(|at| *at > self.scene.now);
         let stop = earlier_of(input, self.limits.end);
@@ -193,26 +205,26 @@ impl Lab {
             wait.played_us = 0;
             wait.deadline_us = None;
         }
-        Ahead { verdict, input, stop, awaited }
+        Upcoming { verdict, input, stop, awaited }
     }
 
     /// Returns the stride to a planned time. A speed that the user has set overrides all plans.
-    fn stride(&self, target: Option<Instant>, ahead: Ahead) -> Stride {
+    fn stride(&self, target: Option<Instant>, upcoming: Upcoming) -> Stride {
         if self.pace.is_by_hand() {
             Stride::default()
         } else {
-            Stride { target, limit: ahead.input }
+            Stride { target, limit: upcoming.input }
         }
     }
 
     pub(super) fn pace_by_narrator(&mut self, real_us: u64) -> Stride {
-        let ahead = self.advance_wait(real_us);
+        let upcoming = self.advance_wait(real_us);
         let target = self.play_walkthrough(real_us.min(TICK_MAX_US));
         if self.pacing.narrator.has_verdict() {
             // A walkthrough brings its own verdict.
             self.pacing.wait = Wait::starting_at(self.session.next_record());
         }
-        self.stride(target, ahead)
+        self.stride(target, upcoming)
     }
 
     pub(super) fn pace_by_follower(
@@ -220,10 +232,10 @@ impl Lab {
         real_us: u64,
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Stride {
-        let ahead = self.advance_wait(real_us);
+        let upcoming = self.advance_wait(real_us);
         let Wait { played_us, deadline_us, .. } = self.pacing.wait;
-        let recording_ends_first = ahead.stop != ahead.input;
-        let budget = if ahead.verdict.is_some() || recording_ends_first {
+        let recording_ends_first = upcoming.stop != upcoming.input;
+        let budget = if upcoming.verdict.is_some() || recording_ends_first {
             LONG_BUDGET
         } else {
             SHORT_BUDGET
@@ -231,31 +243,31 @@ impl Lab {
 
         let is_hurrying = deadline_us.is_some();
         if !is_hurrying && played_us <= budget.cutoff && !self.pace.is_racing() {
-            let is_waiting = ahead.awaited.is_some();
+            let is_waiting = upcoming.awaited.is_some();
             let left_us = is_waiting.then_some(budget.planning_end.saturating_sub(played_us));
-            let limits = Limits { before: ahead.stop, left_us };
+            let limits = Limits { before: upcoming.stop, left_us };
             let target = self.follow_topic(real_us.min(TICK_MAX_US), limits, out_of_time);
             if target.is_some() {
-                return self.stride(target, ahead);
+                return self.stride(target, upcoming);
             }
         }
 
         self.leave_shots();
-        match ahead.awaited {
+        match upcoming.awaited {
             Some(at) => self.hurry(at, budget.deadline),
             None => self.pace_without_topic(played_us),
         }
-        self.stride(None, ahead)
+        self.stride(None, upcoming)
     }
 
     pub(super) fn pace_by_speed(&mut self, real_us: u64) -> Stride {
-        let ahead = self.advance_wait(real_us);
+        let upcoming = self.advance_wait(real_us);
         let played_us = self.pacing.wait.played_us;
-        match ahead.awaited {
+        match upcoming.awaited {
             Some(at) if played_us > WATCHED_US => self.hurry(at, DEADLINE_US),
             _ => self.pace_without_topic(played_us),
         }
-        self.stride(None, ahead)
+        self.stride(None, upcoming)
     }
 
     /// Sets the speed that reaches `at` before the wait has lasted for `latest_us`.
@@ -267,6 +279,8 @@ impl Lab {
         self.pace.catch_up(at.since(self.scene.now), left_us);
     }
 
+    /// Sets the automatic speed for when no shot is playing. Hurries while the network is silent,
+    /// and otherwise plays slowly for the first `AT_REST_US` of a wait.
     fn pace_without_topic(&mut self, played_us: u64) {
         match auto_speed::read(self) {
             RecommendedSpeed::Steady if is_silent(self) && !self.pace.is_usually_real_time() => {

@@ -1,22 +1,44 @@
-//! Shares the screen between the picture, the nodes' state and the script.
+//! Divides the body of manual mode between the picture, the nodes' state and the script.
+//!
+//! The picture is the sequence diagram or the stage. The state is a table or a chart of what each
+//! node stores, with a title and a caption. A wide screen has a column beside the picture, and a
+//! narrow one has rows beneath it:
+//!
+//! ```text
+//! picture  title        picture
+//!          state        title    script
+//!          caption      state
+//!          script       caption
+//! ```
+//!
+//! The *stage* draws the nodes as cards. In a sequence diagram, each node has a vertical
+//! *lifeline*, and the *pitch* is the distance between two of them.
 
 use ratatui::layout::Rect;
 
 use crate::lab::session::diagram::Diagram;
-use crate::tui::overview::cluster::manual::state_size;
+use crate::tui::overview::cluster::manual::{StateSize, state_size};
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 
+/// The columns between two parts that are side by side.
 const GAP: u16 = 2;
-/// The room for each lifeline at which most names fit on their arrows, and at which all do.
+/// The distance between lifelines at which most message names fit on their arrows.
 const PITCH_MIN: u16 = 14;
-const PITCH_GOOD: u16 = 22;
+/// The distance at which all of them do.
+const PITCH_PREFERRED: u16 = 22;
 /// The least width of the column beside the picture, so that sentences read well in it.
-const SIDE_MIN: u16 = 36;
-const SCRIPT_MIN: u16 = 20;
-/// The least height of the picture, and the height that it keeps before the state gets any words.
-const PICTURE_MIN: u16 = 6;
-const PICTURE_GOOD: u16 = 9;
+const SIDE_WIDTH_MIN: u16 = 36;
+/// The columns that the side column may have beyond those that the state needs.
+const SIDE_SLACK: u16 = 12;
+const SCRIPT_WIDTH_MIN: u16 = 20;
+/// The rows that the side column keeps for the caption, so that the script seldom moves.
+const CAPTION_ROWS_MIN: u16 = 3;
+/// If the picture would be lower than this, it gets the whole body.
+const PICTURE_HEIGHT_MIN: u16 = 6;
+/// The height that the picture gets before the state gets a title or a caption.
+const PICTURE_HEIGHT_PREFERRED: u16 = 9;
 
+/// The area of each part. It is empty if the part is not shown.
 #[derive(Debug, Default)]
 pub(super) struct Body {
     pub picture: Rect,
@@ -27,53 +49,114 @@ pub(super) struct Body {
     pub script: Rect,
 }
 
-fn lines(text: Option<&String>, width: u16) -> u16 {
-    text.filter(|it| !it.is_empty()).map_or(0, |it| wrapped(it, width.into()).len() as u16)
+/// What the nodes' state needs room for.
+struct StateNeeds<'a> {
+    /// The least width, which is never below `SIDE_WIDTH_MIN`.
+    width: u16,
+    /// The width if each node's role is shown too.
+    width_with_roles: u16,
+    height: u16,
+    title: &'a str,
+    caption: &'a str,
 }
 
 impl Body {
+    /// `picture_width` returns the width that the picture needs for a distance between lifelines.
     pub fn arrange(
         state: Option<&Diagram>,
-        nodes: usize,
+        node_count: usize,
         picture_width: impl Fn(u16) -> u16,
         area: Rect,
     ) -> Body {
-        let (size, with_roles) = state_size(state, nodes);
-        let (title, caption) = (state.map(|it| &it.title), state.map(|it| &it.caption));
-        let beside = |pitch: u16| area.width.saturating_sub(GAP + picture_width(pitch));
-        let least = size.width.max(SIDE_MIN);
-        if least <= beside(PITCH_MIN) {
-            let width = beside(PITCH_GOOD).min(with_roles.max(SIDE_MIN) + 12).max(least);
-            let side = Rect { x: area.right() - width, width, ..area };
-            let (title, side) = split_top(side, lines(title, width));
-            let (state, side) = split_top(side, size.height);
-            // Three rows are kept for the caption, so that the script seldom moves.
-            let (caption, side) = split_top(split_top(side, 1).1, lines(caption, width).max(3));
-            let picture = Rect { width: area.width - width - GAP, ..area };
-            return Body { picture, title, state, caption, script: split_top(side, 1).1 };
+        let StateSize { size, width_with_roles } = state_size(state, node_count);
+        let needs = StateNeeds {
+            width: size.width.max(SIDE_WIDTH_MIN),
+            width_with_roles,
+            height: size.height,
+            title: state.map_or("", |diagram| &diagram.title),
+            caption: state.map_or("", |diagram| &diagram.caption),
+        };
+
+        // Use a side column if the state fits beside the narrowest picture. The column gets more
+        // than the state needs only after the picture has reached its preferred width.
+        let room_beside = |pitch: u16| area.width.saturating_sub(GAP + picture_width(pitch));
+        if needs.width <= room_beside(PITCH_MIN) {
+            let width_max = width_with_roles.max(SIDE_WIDTH_MIN) + SIDE_SLACK;
+            let side_width = room_beside(PITCH_PREFERRED).min(width_max).max(needs.width);
+            return Body::side_by_side(&needs, side_width, area);
         }
-        if area.height < size.height + PICTURE_MIN {
+        if area.height < needs.height + PICTURE_HEIGHT_MIN {
             return Body { picture: area, ..Body::default() };
         }
-        let mut spare = area.height.saturating_sub(size.height + PICTURE_GOOD);
-        let mut take = |rows: u16| {
-            let rows = if rows <= spare { rows } else { 0 };
-            spare -= rows;
-            rows
+        Body::stacked(&needs, area)
+    }
+
+    fn side_by_side(needs: &StateNeeds<'_>, side_width: u16, area: Rect) -> Body {
+        let picture = Rect { width: area.width - side_width - GAP, ..area };
+        let mut side = Rect { x: area.right() - side_width, width: side_width, ..area };
+
+        let title = take_top(&mut side, text_height(needs.title, side_width));
+        let state = take_top(&mut side, needs.height);
+        take_top(&mut side, 1);
+        let caption_height = text_height(needs.caption, side_width).max(CAPTION_ROWS_MIN);
+        let caption = take_top(&mut side, caption_height);
+        take_top(&mut side, 1);
+        Body { picture, title, state, caption, script: side }
+    }
+
+    /// Puts the state beneath the picture. The script goes beside the state if it fits there, and
+    /// otherwise into one row at the bottom.
+    fn stacked(needs: &StateNeeds<'_>, area: Rect) -> Body {
+        let fits_beside_script = |width: u16| width + GAP + SCRIPT_WIDTH_MIN <= area.width;
+        // Show the nodes' roles only if that leaves the script four columns more than its minimum.
+        let has_room_for_roles = fits_beside_script(needs.width_with_roles + 4);
+        let wanted_width = if has_room_for_roles { needs.width_with_roles } else { needs.width };
+        let is_script_beside = fits_beside_script(wanted_width);
+        let state_width = if is_script_beside { wanted_width } else { area.width };
+
+        // Hand out the rows that the state and the picture leave, in order of importance.
+        let mut spare = area.height.saturating_sub(needs.height + PICTURE_HEIGHT_PREFERRED);
+        let script_height = if is_script_beside { 0 } else { allot(&mut spare, 1) };
+        let caption_height = allot(&mut spare, text_height(needs.caption, area.width));
+        let title_height = allot(&mut spare, text_height(needs.title, area.width));
+        let is_tall = area.height > needs.height + 2 * PICTURE_HEIGHT_PREFERRED;
+        let gap = if is_tall { allot(&mut spare, 1) } else { 0 };
+        let height_beneath = gap + title_height + needs.height + caption_height + script_height;
+
+        let mut unused = area;
+        let picture = take_top(&mut unused, area.height - height_beneath);
+        take_top(&mut unused, gap);
+        let state_rows = take_top(&mut unused, title_height + needs.height);
+        let caption = take_top(&mut unused, caption_height);
+        let (title, state) = split_top(Rect { width: state_width, ..state_rows }, title_height);
+
+        let script = if script_height > 0 {
+            unused
+        } else {
+            let x = (state_rows.x + state_width + GAP).min(state_rows.right());
+            Rect { x, width: state_rows.right() - x, ..state_rows }
         };
-        let has_room = |width: u16| width + GAP + SCRIPT_MIN <= area.width;
-        let width = if has_room(with_roles + 4) { with_roles } else { size.width.max(SIDE_MIN) };
-        // Beneath a wide table, the script has one row.
-        let (width, script) = if has_room(width) { (width, 0) } else { (area.width, take(1)) };
-        let (caption, title) = (take(lines(caption, area.width)), take(lines(title, area.width)));
-        let gap = take(u16::from(area.height > size.height + 2 * PICTURE_GOOD));
-        let (picture, below) =
-            split_top(area, area.height - size.height - caption - title - gap - script);
-        let (top, below) = split_top(split_top(below, gap).1, title + size.height);
-        let (caption, beneath) = split_top(below, caption);
-        let (title, state) = split_top(Rect { width, ..top }, title);
-        let x = (top.x + width + GAP).min(top.right());
-        let script = if script > 0 { beneath } else { Rect { x, width: top.right() - x, ..top } };
         Body { picture, title, state, caption, script }
     }
+}
+
+fn text_height(text: &str, width: u16) -> u16 {
+    if text.is_empty() { 0 } else { wrapped(text, width.into()).len() as u16 }
+}
+
+/// Removes rows from the top of `area`, and returns them.
+fn take_top(area: &mut Rect, rows: u16) -> Rect {
+    let (top, below) = split_top(*area, rows);
+    *area = below;
+    top
+}
+
+/// Takes all of the `wanted` rows from `spare`, or none if it has too few. Returns how many it
+/// took.
+fn allot(spare: &mut u16, wanted: u16) -> u16 {
+    if wanted > *spare {
+        return 0;
+    }
+    *spare -= wanted;
+    wanted
 }

@@ -1,5 +1,12 @@
-//! The screen of a run whose clock is stopped: a sequence diagram or the stage, the nodes' own
-//! state, and the script.
+//! Draws manual mode, in which the run's clock is stopped and the user or a script decides what
+//! happens to each message.
+//!
+//! From the top, the screen has a header, a caption, a body, any violated guarantee, and the keys.
+//! The body has a sequence diagram or the *stage*, which draws the nodes as cards. It also shows
+//! each node's own state, and the script.
+//!
+//! The session's `Director` plays the script. The run is *quiet* if nothing more happens until the
+//! next action.
 
 mod caption;
 mod chart;
@@ -17,9 +24,9 @@ use ratatui::layout::{
 pub(super) use self::caption::caption;
 use crate::english;
 use crate::lab::session::diagram::Diagram;
-use crate::lab::text::statements;
+use crate::lab::text::findings;
 use crate::lab::text::values::ValueNames;
-use crate::oracles::display_names;
+use crate::oracles::{Finding, display_names};
 use crate::sim::kernel::director::Clock;
 use crate::tui::lab::Lab;
 use crate::tui::overview::cluster::manual::{Choice, Cluster};
@@ -28,53 +35,90 @@ use crate::tui::screen_context::{Context, manual_offers, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit, Selection};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
+use crate::tui::widgets::sequence::ScrollKeys;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Returns the index in `Session::waiting` of the message that the keys act on.
-fn selected(lab: &Lab) -> Option<usize> {
-    lab.selected_message().filter(|_| !lab.follows_script()).map(|selected| selected.index)
-}
+/// The height from which blank rows separate the caption and the body from their neighbours.
+const SPACED_FROM: u16 = 30;
+const CAPTION_ROWS_MIN: usize = 2;
 
-fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
-    let (scenario, director) = (lab.session().scenario(), lab.session().director());
-    let mode = match director {
-        Some(it) if matches!(it.clock, Clock::RunningUntil(_)) => {
-            if lab.running {
-                "timers are running"
-            } else {
-                "paused during a wait"
-            }
-        }
-        Some(it) if it.is_manual => "manual: timers are stopped",
-        _ if lab.is_quiet() && !lab.has_next_line() => "end of the script",
-        _ => "timers are stopped",
+pub(super) fn draw(
+    context: &Context<'_>,
+    lab: &Lab,
+    screen: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let area = screen.inner(Margin::new(1, 0));
+    let mut canvas = Canvas { buf, theme: context.theme, area };
+    let (caption_style, caption_text) = match context.toast {
+        Some(toast) => (StyleRole::Accent, toast.to_owned()),
+        None => (StyleRole::Text, caption(lab)),
     };
-    let [left, right] =
-        Layout::horizontal([Fill(1), Length(mode.len() as u16)]).spacing(2).areas(area);
-    let name = english::capitalised(
-        lab.session()
-            .custom_protocol()
-            .map_or(scenario.protocol.entry().display_name(), |_| &lab.name),
-    );
-    let titles = [format!("{name}   {}", scenario.title), scenario.title.clone(), name];
-    canvas.put_first_fit(
-        left,
-        &titles[if scenario.is_scripted() { 0 } else { 2 }..],
-        StyleRole::Title,
-    );
-    canvas.put(right.x, right.y, mode, StyleRole::Accent);
+    let caption_rows = wrapped(&context.theme.tell(&caption_text), area.width.into()).len();
+
+    with_run_view(context, lab, |run, options| {
+        let summary = RunSummary::read(&run);
+        let violation = summary.assessment.violation();
+        let [header, mut caption_area, mut body, violation_row, footer] = Layout::vertical([
+            Length(1),
+            Length(caption_rows.max(CAPTION_ROWS_MIN) as u16),
+            Fill(1),
+            Length(violation.is_some().into()),
+            Length(keys::height(lab, area.width)),
+        ])
+        .areas(area);
+        if area.height >= SPACED_FROM {
+            caption_area.y += 1;
+            body = body.inner(Margin::new(0, 1));
+        }
+
+        let member = lab.selected_member();
+        let target = member.is_node().then_some(member);
+        let cluster = Cluster { summary: &summary, options, target };
+
+        draw_header(lab, header, &mut canvas);
+        canvas.paragraph(caption_area, caption_style, &caption_text);
+        draw_body(context, lab, &cluster, body, &mut canvas, drawn);
+        if let Some(finding) = violation {
+            draw_violation(lab, finding, violation_row, &mut canvas);
+        }
+        keys::draw(context, lab, footer, &mut canvas, drawn);
+    });
 }
 
-/// Draws the stage, and makes its messages clickable like the diagram's.
-fn draw_stage(lab: &Lab, cluster: &Cluster<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let (waiting, mut hits) = (lab.session().waiting(), Vec::<Hit>::new());
-    cluster.draw_stage(Choice { selected: selected(lab) }, area, buf, &mut hits);
-    for hit in hits {
-        match waiting.iter().position(|it| hit.target == Selection::Record(it.sent)) {
-            Some(index) => drawn.rows.push((hit.area, index)),
-            None => drawn.hits.push(hit),
+/// Draws the protocol's name and a script's title, as far as they fit, and the state of the clock.
+fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
+    let status = clock_status(lab);
+    let [left, right] =
+        Layout::horizontal([Fill(1), Length(status.len() as u16)]).spacing(2).areas(area);
+
+    let scenario = lab.session().scenario();
+    let protocol = if lab.session().custom_protocol().is_some() {
+        english::capitalised(&lab.name)
+    } else {
+        english::capitalised(scenario.protocol.entry().display_name())
+    };
+    let titles = if scenario.is_scripted() {
+        vec![format!("{protocol}   {}", scenario.title), scenario.title.clone(), protocol]
+    } else {
+        vec![protocol]
+    };
+    canvas.put_first_fit(left, &titles, StyleRole::Title);
+    canvas.put(right.x, right.y, status, StyleRole::Accent);
+}
+
+/// Describes the clock for the header. It runs only during a line such as `wait 1s`.
+fn clock_status(lab: &Lab) -> &'static str {
+    if let Some(director) = lab.session().director() {
+        if matches!(director.clock, Clock::RunningUntil(_)) {
+            return if lab.running { "timers are running" } else { "paused during a wait" };
+        }
+        if director.is_manual {
+            return "manual: timers are stopped";
         }
     }
+    if lab.is_quiet() && !lab.has_next_line() { "end of the script" } else { "timers are stopped" }
 }
 
 fn draw_body(
@@ -85,16 +129,21 @@ fn draw_body(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let state: Option<Diagram> = lab.session().own_state(&lab.scene, Some(caption::subject(lab)));
+    // What each node itself stores and believes, as the protocol draws it.
+    let state: Option<Diagram> =
+        lab.session().own_state(&lab.scene, Some(caption::acting_member(lab)));
     let chart = chart::Messages::read(lab);
     let body =
         Body::arrange(state.as_ref(), lab.scene.nodes.len(), |pitch| chart.width(pitch), area);
+
     if lab.manual.shows_stage {
         draw_stage(lab, cluster, body.picture, canvas.buf, drawn);
     } else {
-        let keys = manual_offers::scroll_keys(context).map(|it| context.hints().name(it));
-        chart.draw(lab, keys, body.picture, canvas, drawn);
+        let [up, down] =
+            manual_offers::scroll_keys(context).map(|command| context.hints().name(command));
+        chart.draw(lab, ScrollKeys { up, down }, body.picture, canvas, drawn);
     }
+
     cluster.draw_state(state.as_ref(), body.state, canvas.buf, &mut drawn.hits);
     if let Some(state) = &state {
         canvas.paragraph(body.title, StyleRole::Title, &state.title);
@@ -103,48 +152,37 @@ fn draw_body(
     script::draw(lab, body.script, canvas);
 }
 
-pub(super) fn draw(
-    context: &Context<'_>,
-    lab: &Lab,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let area = area.inner(Margin::new(1, 0));
-    let mut canvas = Canvas { buf, theme: context.theme, area };
-    let (style, text) = context
-        .toast
-        .map_or_else(|| (StyleRole::Text, caption(lab)), |it| (StyleRole::Accent, it.to_owned()));
-    let lines = wrapped(&context.theme.tell(&text), area.width.into()).len().max(2) as u16;
-    with_run_view(context, lab, |run, options| {
-        let summary = RunSummary::read(&run);
-        let violation = summary.assessment.violation();
-        let keys = keys::height(lab, area.width);
-        let heights =
-            [Length(1), Length(lines), Fill(1), Length(violation.is_some().into()), Length(keys)];
-        let [header, mut top, body, verdict, footer] = Layout::vertical(heights).areas(area);
-        let is_roomy = area.height >= 30;
-        top.y += u16::from(is_roomy);
-        let body = body.inner(Margin::new(0, is_roomy.into()));
-        draw_header(lab, header, &mut canvas);
-        canvas.paragraph(top, style, &text);
-        let target = Some(lab.selected_member()).filter(|it| it.is_node());
-        draw_body(
-            context,
-            lab,
-            &Cluster { summary: &summary, options, target },
-            body,
-            &mut canvas,
-            drawn,
-        );
-        if let Some(finding) = violation {
-            let names = display_names::for_property(finding.property);
-            let verdict_text = format!("VIOLATED: {}", names.guarantee);
-            let reason = statements::of(lab.session(), finding, &ValueNames::of_run(lab.session()))
-                .statement;
-            let whole = format!("{verdict_text}. {}", english::sentence(&reason));
-            canvas.put_first_fit(verdict, &[whole, verdict_text], StyleRole::Failure);
+/// Draws the stage, and makes its messages clickable like the diagram's.
+fn draw_stage(lab: &Lab, cluster: &Cluster<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
+    let mut hits: Vec<Hit> = Vec::new();
+    cluster.draw_stage(Choice { selected: selected_index(lab) }, area, buf, &mut hits);
+
+    // Record a waiting message as a clickable row with its index, as the diagram does. Pass on the
+    // other click targets unchanged.
+    let waiting = lab.session().waiting();
+    for hit in hits {
+        match waiting.iter().position(|message| hit.target == Selection::Record(message.sent)) {
+            Some(index) => drawn.rows.push((hit.area, index)),
+            None => drawn.hits.push(hit),
         }
-        keys::draw(context, lab, footer, &mut canvas, drawn);
-    });
+    }
+}
+
+/// Names the violated guarantee, and says how it was violated if that fits.
+fn draw_violation(lab: &Lab, finding: &Finding, row: Rect, canvas: &mut Canvas<'_>) {
+    let session = lab.session();
+    let guarantee = display_names::for_property(finding.property).guarantee;
+    let reason = findings::failure_text(session, finding, &ValueNames::of_run(session)).statement;
+
+    let short = format!("VIOLATED: {guarantee}");
+    let long = format!("{short}. {}", english::sentence(&reason));
+    canvas.put_first_fit(row, &[long, short], StyleRole::Failure);
+}
+
+/// Returns the index in `Session::waiting` of the message that the keys act on.
+fn selected_index(lab: &Lab) -> Option<usize> {
+    if lab.follows_script() {
+        return None;
+    }
+    lab.selected_message().map(|selected| selected.index)
 }

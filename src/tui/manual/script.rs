@@ -1,110 +1,163 @@
-//! The list of what has been done to the run, and of the script's next lines.
+//! Draws the script pane of manual mode: what has been done to the run, and the script's next
+//! lines.
+//!
+//! The text of a `ScriptLine` is a `Sentence` such as `crash n1`. Faults and switches
+//! that the user has changed by key have no sentence, so they are read from the session.
+//!
+//! A *switch* turns one of the protocol's mechanisms on or off. The `Director` plays the script:
+//! `begun` has the lines that have started, and `cues` those that are still to come.
 
 use ratatui::layout::Rect;
 
 use crate::lab::text::fault_descriptions::{fault_name, names};
 use crate::lab::{FaultStatus, Origin, RunCommand, Session};
-use crate::sim::collections::Sort;
 use crate::sim::kernel::director::Director;
 use crate::sim::script::Sentence;
-use crate::sim::script::directive::{Cue, NO_FAULT};
-use crate::sim::{EventId, EventKind};
+use crate::sim::script::directive::{NO_FAULT, ScriptLine};
+use crate::sim::{EventId, EventKind, FaultId};
 use crate::tui::lab::Lab;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::spans::{self, Spans, draw_rows};
+use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The most nodes that a fault's line lists.
 const TARGETS_MAX: usize = 3;
 /// The most records that are searched for the user's changes of a switch.
 const RECORDS_MAX: usize = 2_000;
+/// The rows that are kept for the heading `NEXT` and the line that follows it.
+const NEXT_ROWS_MIN: usize = 2;
 
-type Line = (EventId, StyleRole, String);
-
-const fn is_shown(cue: &Cue) -> bool {
-    !matches!(cue.sentence, Sentence::Settle | Sentence::Start { .. } | Sentence::Stop)
+/// Something that has been done to the run.
+struct Line {
+    /// The trace record at which it happened.
+    record: EventId,
+    style: StyleRole,
+    text: String,
 }
 
-/// Lists the faults that the user has injected or healed by key, which have no sentence.
-fn faults(session: &Session) -> Vec<Line> {
-    let faults = session.faults();
-    let line = |(record, id, stage): (EventId, _, FaultStatus)| {
-        let (fault, _) = faults.iter().find(|(it, _)| it.id == id)?;
-        if stage == FaultStatus::Healed {
-            let at = session.record(record)?.at;
-            let is_by_hand = session.commands().iter().any(|(when, command)| {
-                let said = command.sentence().and_then(Sentence::parse);
-                *when == at
-                    && (*command == RunCommand::Heal(id) || said == Some(Sentence::Heal(id)))
-            });
-            return is_by_hand.then(|| (record, StyleRole::Text, Sentence::Heal(id).to_string()));
-        }
-        let targets = session.targets_of(id).filter(|it| !it.is_empty());
-        let targets = targets.map(|it| format!(", {}", names(it, TARGETS_MAX))).unwrap_or_default();
-        let text = format!("inject {id}: {}{targets}", fault_name(&fault.spec));
-        (fault.origin == Origin::Hand && !session.is_scripted(id)).then_some((
-            record,
-            StyleRole::Active,
-            text,
-        ))
-    };
-    let mut lines: Vec<Line> = session.fates().filter_map(line).collect();
-    lines.dedup_by(|a, b| a.2 == b.2);
-    lines
+/// Draws the latest lines of the history under a title, and then the coming lines under `NEXT`.
+pub(super) fn draw(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
+    let Some(director) = lab.session().director() else { return };
+    if area.is_empty() {
+        return;
+    }
+
+    let title = if director.is_manual { "YOUR SCRIPT" } else { "SCRIPT" };
+    let history = history(lab.session(), director);
+    if area.height == 1 {
+        return draw_in_one_row(title, &history, area, canvas);
+    }
+
+    let mut rows = Vec::new();
+    for line in &history {
+        rows.extend(wrap(line.style, &line.text, area.width, canvas.theme));
+    }
+
+    // Drop the oldest rows that do not fit.
+    let has_next = !director.cues.is_empty();
+    let below_title = usize::from(area.height - 1);
+    let room = if has_next { below_title.saturating_sub(NEXT_ROWS_MIN) } else { below_title };
+    rows.drain(..rows.len().saturating_sub(room));
+    if !rows.is_empty() {
+        rows.insert(0, vec![(StyleRole::Title, title.to_owned())]);
+    }
+
+    if has_next {
+        rows.push(vec![(StyleRole::Title, "NEXT".to_owned())]);
+    }
+    for cue in director.cues.iter().filter(|cue| is_shown(cue)).take(below_title) {
+        rows.extend(wrap(StyleRole::Muted, &cue.sentence.to_string(), area.width, canvas.theme));
+    }
+    draw_rows(&rows, area, canvas);
 }
 
-fn switches(session: &Session) -> impl Iterator<Item = Line> {
-    session.newest_records().take(RECORDS_MAX).filter_map(|record| {
-        let EventKind::Switched { switch, on } = record.what else { return None };
-        let word = if on { "on" } else { "off" };
-        Some((record.id, StyleRole::Accent, format!("turn {word} {switch}")))
-    })
-}
-
-fn done(session: &Session, director: &Director) -> Vec<Line> {
-    let said = director.begun.iter().filter(|(cue, _)| is_shown(cue)).map(|(cue, first)| {
-        let style = if cue.fault == NO_FAULT { StyleRole::Text } else { StyleRole::Active };
-        (*first, style, cue.sentence.to_string())
-    });
-    let mut lines: Vec<Line> = said.chain(faults(session)).chain(switches(session)).collect();
-    lines.order_by_key(|it| it.0);
-    lines
+fn wrap(style: StyleRole, text: &str, width: u16, theme: &Theme) -> Vec<Spans> {
+    spans::paragraph(style, &theme.tell(text), width.into())
 }
 
 /// Draws as many of the latest lines as fit side by side.
-fn draw_in_one_row(title: &str, lines: &[Line], at: Rect, canvas: &mut Canvas<'_>) {
-    let mut room = usize::from(at.width).saturating_sub(title.len());
+fn draw_in_one_row(title: &str, lines: &[Line], area: Rect, canvas: &mut Canvas<'_>) {
+    let mut room = usize::from(area.width).saturating_sub(title.len());
     let mut row = Vec::new();
-    for (_, style, text) in lines.iter().rev() {
-        let text = format!("   {text}");
-        let Some(left) = room.checked_sub(text.len()) else { break };
-        room = left;
-        row.insert(0, (*style, text));
+    for line in lines.iter().rev() {
+        let text = format!("   {}", line.text);
+        if text.len() > room {
+            break;
+        }
+        room -= text.len();
+        row.insert(0, (line.style, text));
     }
+
     if !row.is_empty() {
         row.insert(0, (StyleRole::Title, title.to_owned()));
     }
-    canvas.line(at, &row);
+    canvas.line(area, &row);
 }
 
-pub(super) fn draw(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
-    let Some(director) = lab.session().director().filter(|_| !area.is_empty()) else { return };
-    let title = if director.is_manual { "YOUR SCRIPT" } else { "SCRIPT" };
-    if area.height == 1 {
-        return draw_in_one_row(title, &done(lab.session(), director), area, canvas);
+/// Lists what has been done to the run, oldest first.
+fn history(session: &Session, director: &Director) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for (cue, first_record) in director.begun.iter().filter(|(cue, _)| is_shown(cue)) {
+        // A line that injects a fault has the colour of an active fault.
+        let style = if cue.fault == NO_FAULT { StyleRole::Text } else { StyleRole::Active };
+        lines.push(Line { record: *first_record, style, text: cue.sentence.to_string() });
     }
-    let wrap = |style, text: String| {
-        spans::paragraph(style, &canvas.theme.tell(text), area.width.into()).concat()
-    };
-    let past = done(lab.session(), director).into_iter();
-    let mut rows: Vec<_> = past.flat_map(|(_, style, text)| wrap(style, text)).collect();
-    let (room, next) = (usize::from(area.height - 1), !director.cues.is_empty());
-    rows.drain(..(rows.len() + 2 * usize::from(next)).saturating_sub(room).min(rows.len()));
-    if !rows.is_empty() {
-        rows.insert(0, (StyleRole::Title, title.to_owned()));
+    lines.extend(fault_lines(session));
+    lines.extend(switch_lines(session));
+    lines.sort_by_key(|line| line.record);
+    lines
+}
+
+/// Returns whether a line is listed. Those that only set up the run or end a rule are not.
+const fn is_shown(cue: &ScriptLine) -> bool {
+    !matches!(cue.sentence, Sentence::Settle | Sentence::Start { .. } | Sentence::StopClock)
+}
+
+/// Lists the faults that the user has injected or healed by key.
+fn fault_lines(session: &Session) -> Vec<Line> {
+    let faults = session.faults();
+    let mut lines = Vec::new();
+    // `fates` lists each injection and heal so far.
+    for (record, id, status) in session.fates() {
+        let Some((fault, _)) = faults.iter().find(|(fault, _)| fault.id == id) else { continue };
+        if status == FaultStatus::Healed {
+            if was_healed_by_user(session, id, record) {
+                let text = Sentence::Heal(id).to_string();
+                lines.push(Line { record, style: StyleRole::Text, text });
+            }
+        } else if fault.origin == Origin::Hand && !session.is_scripted(id) {
+            // The user injected this fault, and no line of the script already shows it.
+            let text = format!("inject {id}: {}{}", fault_name(&fault.spec), targets(session, id));
+            lines.push(Line { record, style: StyleRole::Active, text });
+        }
     }
-    rows.extend(next.then(|| (StyleRole::Title, "NEXT".to_owned())));
-    let cues = director.cues.iter().filter(|cue| is_shown(cue)).take(room);
-    rows.extend(cues.flat_map(|cue| wrap(StyleRole::Muted, cue.sentence.to_string())));
-    area.rows().zip(rows).for_each(|(at, row)| canvas.line(at, &[row]));
+    lines.dedup_by(|line, previous| line.text == previous.text);
+    lines
+}
+
+/// Returns whether the user gave the command to heal a fault at the time of `record`.
+fn was_healed_by_user(session: &Session, fault: FaultId, record: EventId) -> bool {
+    let Some(record) = session.record(record) else { return false };
+    session.commands().iter().filter(|(at, _)| *at == record.at).any(|(_, command)| {
+        let sentence = command.sentence().and_then(Sentence::parse);
+        *command == RunCommand::Heal(fault) || sentence == Some(Sentence::Heal(fault))
+    })
+}
+
+/// Names the nodes that a fault affected, after a comma. Returns an empty string if there are none.
+fn targets(session: &Session, fault: FaultId) -> String {
+    match session.targets_of(fault) {
+        None | Some([]) => String::new(),
+        Some(nodes) => format!(", {}", names(nodes, TARGETS_MAX)),
+    }
+}
+
+/// Lists the recent changes of a switch, newest first.
+fn switch_lines(session: &Session) -> impl Iterator<Item = Line> {
+    session.newest_records().take(RECORDS_MAX).filter_map(|record| {
+        let EventKind::Switched { switch, on } = record.what else { return None };
+        let setting = if on { "on" } else { "off" };
+        let text = format!("turn {setting} {switch}");
+        Some(Line { record: record.id, style: StyleRole::Accent, text })
+    })
 }

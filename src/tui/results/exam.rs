@@ -1,4 +1,10 @@
-//! The page that ends the course: the exam's score, and behind it a page for each missed question.
+//! The page that ends the course: the exam's score, followed by a page for each missed question.
+//!
+//! The exam has two halves, and each must pass. In an *on-call case*, the learner names the failure
+//! class behind a dashboard. A *design decision* is a multiple-choice question.
+//!
+//! The screen starts on the score. From there the learner pages through the missed questions, each
+//! of which is redrawn with its dashboard or diagram, and returns to the score after the last.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -9,6 +15,7 @@ use super::{Section, draw_frame, draw_sections, read_aloud};
 use crate::english;
 use crate::lessons::format::LessonStep;
 use crate::lessons::progress::Answer;
+use crate::lessons::tutor::Halves;
 use crate::lessons::tutor::Score;
 use crate::lessons::tutor::marked_exam::MarkedExam;
 use crate::lessons::tutor::spaced_review::built_in;
@@ -27,21 +34,24 @@ use crate::tui::widgets::scroll::PAGE_ROWS;
 
 const NAME: &str = "the exam's result";
 
+/// What is needed to build the page of a missed question.
 #[derive(Debug)]
 enum Mistake {
-    /// The learner named this class.
+    /// An on-call case, and the class that the learner named.
     Case(CaseNumber, Class),
+    /// A design decision.
     Decision(Box<LessonStep>),
 }
 
 #[derive(Debug)]
-struct Missed {
-    /// Its place in the exam, such as `case 3`.
+struct MissedQuestion {
+    /// Its name in the exam, such as `case 3`.
     name: String,
     mistake: Mistake,
 }
 
-impl Missed {
+impl MissedQuestion {
+    /// Returns the name of the lesson to revisit.
     fn lesson(&self) -> Option<&str> {
         match &self.mistake {
             Mistake::Case(number, _) => Some(number.class().lesson()),
@@ -50,69 +60,35 @@ impl Missed {
     }
 }
 
+/// The missed question that is on screen.
 #[derive(Debug)]
-enum Picture {
+struct ShownQuestion {
+    /// Its index in `ExamResult::missed`.
+    index: usize,
+    question_page: QuestionPage,
+}
+
+/// The page that redraws a missed question with the right answer.
+#[derive(Debug)]
+enum QuestionPage {
     Case(MissedCase),
     Decision(MissedDecision),
 }
 
+/// The screen that shows the result of the latest finished attempt at the exam.
 #[derive(Debug)]
 pub(crate) struct ExamResult {
     exam: MarkedExam,
-    missed: Vec<Missed>,
+    missed: Vec<MissedQuestion>,
     /// Whether this attempt or an earlier one has passed.
     is_complete: bool,
+    /// Whether the learner has started another attempt since.
     has_open_attempt: bool,
     /// The number of the course's lessons that the learner has not passed.
-    open_lessons: usize,
-    /// The index of the missed question that is shown instead of the score, and its picture.
-    shown: Option<(usize, Picture)>,
+    unpassed_lessons: usize,
+    /// The missed question that is shown instead of the score, if any.
+    shown: Option<ShownQuestion>,
     scroll: usize,
-}
-
-fn named_class(answer: &Answer) -> Option<Class> {
-    Class::ALL.into_iter().find(|class| Some(*class as usize) == answer.choice)
-}
-
-/// Describes the diagnoses that count as right, although another class was injected.
-fn accepted_diagnoses(exam: &MarkedExam) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (place, (step, answer)) in (1..).zip(exam.checks()) {
-        if let Some(number) = exam_case(exam.sitting(), step.name())
-            && let Some(given) = named_class(answer)
-            && answer.right
-            && given != number.class()
-        {
-            let truth = number.class().title();
-            lines.push(format!("Case {place} was {truth}, but {} fits too.", given.title()));
-        }
-    }
-    lines
-}
-
-fn missed(exam: &MarkedExam) -> Vec<Missed> {
-    let mut all = Vec::new();
-    let [mut cases, mut decisions] = [0; 2];
-    for (step, answer) in exam.checks() {
-        let missed = if let Some(number) = exam_case(exam.sitting(), step.name()) {
-            cases += 1;
-            let Some(given) = named_class(answer) else { continue };
-            Missed { name: format!("case {cases}"), mistake: Mistake::Case(number, given) }
-        } else {
-            decisions += 1;
-            let mistake = Mistake::Decision(Box::new(step.clone()));
-            Missed { name: format!("decision {decisions}"), mistake }
-        };
-        if !answer.right {
-            all.push(missed);
-        }
-    }
-    all
-}
-
-fn score_line(score: Score, what: &str) -> String {
-    let mark = if score.passes() { '✓' } else { '✗' };
-    format!("{mark} {} of {} {what} (pass mark {})", score.right, score.asked, score.needed())
 }
 
 impl ExamResult {
@@ -121,8 +97,8 @@ impl ExamResult {
         let exam = MarkedExam::latest(built_in(EXAM)?, saved)?;
         let lessons = LESSONS[..COURSE].iter();
         Some(ExamResult {
-            open_lessons: lessons.filter(|(name, _)| !options.saved(name).is_passed()).count(),
-            missed: missed(&exam),
+            unpassed_lessons: lessons.filter(|(name, _)| !options.saved(name).is_passed()).count(),
+            missed: missed_questions(&exam),
             exam,
             is_complete: saved.is_passed(),
             has_open_attempt: saved.place.is_some(),
@@ -132,57 +108,64 @@ impl ExamResult {
     }
 
     fn title(&self) -> String {
-        let Some((index, _)) = &self.shown else { return "Final exam: your result".to_owned() };
+        let Some(ShownQuestion { index, .. }) = &self.shown else {
+            return "Final exam: your result".to_owned();
+        };
         let name = &self.missed[*index].name;
         format!("Final exam, {name} (missed: {} of {})", index + 1, self.missed.len())
     }
 
     fn verdict(&self) -> Section {
-        let (label, text) = match (self.is_complete, self.exam.passes()) {
-            (_, true) => ("Passed", format!("The course is complete. {}", self.exam.paper().goal)),
-            (true, false) => {
-                let text =
-                    "This attempt did not pass, but an earlier one did: the course is complete.";
-                ("Complete", text.to_owned())
-            }
-            (false, false) => {
-                let text = "Each half must pass. The next attempt has other questions.";
-                ("Not passed", text.to_owned())
-            }
+        let (label, text) = if self.exam.passes() {
+            ("Passed", format!("The course is complete. {}", self.exam.exam().goal))
+        } else if self.is_complete {
+            let text = "This attempt did not pass, but an earlier one did: the course is complete.";
+            ("Complete", text.to_owned())
+        } else {
+            let text = "Each half must pass. The next attempt has other questions.";
+            ("Not passed", text.to_owned())
         };
         let mut paragraphs = vec![text];
-        if self.is_complete && self.open_lessons > 0 {
-            paragraphs.push(format!("You have not passed {} of its lessons.", self.open_lessons));
+        if self.is_complete && self.unpassed_lessons > 0 {
+            paragraphs
+                .push(format!("You have not passed {} of its lessons.", self.unpassed_lessons));
         }
-        (label, paragraphs)
+        Section { label, paragraphs }
     }
 
+    /// Returns the text of the score page. `key` names the key that shows the missed questions.
     fn sections(&self, key: &str) -> Vec<Section> {
-        let [cases, decisions] = self.exam.halves();
+        let Halves { cases, questions: decisions } = self.exam.halves();
         let scores =
             vec![score_line(cases, "on-call cases"), score_line(decisions, "design decisions")];
-        let mut sections = vec![self.verdict(), ("Score", scores)];
+        let mut sections = vec![self.verdict(), Section { label: "Score", paragraphs: scores }];
+
         if !self.missed.is_empty() {
             let questions = english::count(self.missed.len(), "question");
             let text =
                 format!("{questions}. {key} shows each with its picture and the right answer.");
-            sections.push(("Missed", vec![text]));
+            sections.push(Section::single("Missed", text));
         }
         let accepted = accepted_diagnoses(&self.exam);
         if !accepted.is_empty() {
-            sections.push(("Also right", accepted));
+            sections.push(Section { label: "Also right", paragraphs: accepted });
         }
         if self.is_complete {
             let text = "Practice has more on-call cases, and systems to design.";
-            sections.push(("Next", vec![text.to_owned()]));
+            sections.push(Section::single("Next", text.to_owned()));
         }
-        let names = lessons::in_course_order(self.missed.iter().filter_map(Missed::lesson));
+
+        let names = lessons::in_course_order(self.missed.iter().filter_map(MissedQuestion::lesson));
         if !names.is_empty() {
             let labels = names.into_iter().map(|name| english::capitalised(&lessons::label(name)));
-            sections.push(("To revisit", labels.collect()));
+            sections.push(Section { label: "To revisit", paragraphs: labels.collect() });
         }
-        if let Some(LessonStep::End(end)) = self.exam.paper().beats.last() {
-            sections.extend(end.takeaway.clone().map(|text| ("Remember", vec![text])));
+        // The exam is a lesson whose last step may have a closing message. Repeat that message
+        // here.
+        if let Some(LessonStep::End(end)) = self.exam.exam().beats.last()
+            && let Some(takeaway) = &end.takeaway
+        {
+            sections.push(Section::single("Remember", takeaway.clone()));
         }
         sections
     }
@@ -191,14 +174,20 @@ impl ExamResult {
     fn show(&mut self, index: Option<usize>) {
         self.shown = None;
         let Some(index) = index else { return };
-        let picture = match self.missed.get(index).map(|missed| &missed.mistake) {
-            Some(Mistake::Case(number, given)) => Picture::Case(MissedCase::new(*number, *given)),
+        let question_page = match self.missed.get(index).map(|missed| &missed.mistake) {
+            Some(Mistake::Case(number, diagnosis)) => {
+                QuestionPage::Case(MissedCase::new(*number, *diagnosis))
+            }
             Some(Mistake::Decision(step)) => {
-                Picture::Decision(MissedDecision::new(self.exam.reopen(step)))
+                QuestionPage::Decision(MissedDecision::new(self.exam.reopen(step)))
             }
             None => return,
         };
-        self.shown = Some((index, picture));
+        self.shown = Some(ShownQuestion { index, question_page });
+    }
+
+    fn question_page(&self) -> Option<&QuestionPage> {
+        self.shown.as_ref().map(|shown| &shown.question_page)
     }
 }
 
@@ -208,12 +197,16 @@ impl Screen for ExamResult {
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        let shown = self.shown.as_ref().map(|(index, _)| *index);
+        let shown = self.shown.as_ref().map(|shown| shown.index);
+        // `shown` is the index of the missed question on screen, or `None` on the score page.
+        // Moving past either end of the missed questions returns to the score.
         match (command, shown) {
             (Command::OPEN | Command::RIGHT, Some(index)) => self.show(Some(index + 1)),
             (Command::LEFT | Command::StepBack, Some(index)) => self.show(index.checked_sub(1)),
             (Command::BACK, Some(_)) => self.show(None),
             (Command::BACK | Command::StepBack, None) => return Some(vec![Request::Close]),
+            // Once the course is complete, Enter leads on to practice, and only the right arrow
+            // opens the missed questions.
             (Command::OPEN, None) if self.is_complete => {
                 return Some(vec![Request::Close, Request::PracticeList]);
             }
@@ -236,11 +229,12 @@ impl Screen for ExamResult {
     }
 
     fn is_busy(&self) -> bool {
-        matches!(&self.shown, Some((_, Picture::Case(case))) if case.is_dealing())
+        matches!(self.question_page(), Some(QuestionPage::Case(case)) if case.is_simulating())
     }
 
     fn work(&mut self, _: &Context<'_>, out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
-        if let Some((_, Picture::Case(case))) = &mut self.shown {
+        if let Some(ShownQuestion { question_page: QuestionPage::Case(case), .. }) = &mut self.shown
+        {
             case.work(out_of_time);
         }
         Vec::new()
@@ -255,21 +249,22 @@ impl Screen for ExamResult {
     ) -> usize {
         let mut canvas = Canvas { buf, theme: context.theme, area: page::area(area) };
         let body = draw_frame(&self.title(), context, &mut canvas, drawn);
-        match &self.shown {
-            Some((_, Picture::Case(case))) => case.draw(context, body, &mut canvas),
-            Some((_, Picture::Decision(decision))) => decision.draw(context, body, &mut canvas),
+        match self.question_page() {
+            Some(QuestionPage::Case(case)) => case.draw(context, body, &mut canvas),
+            Some(QuestionPage::Decision(decision)) => decision.draw(context, body, &mut canvas),
             None => {
                 let sections = self.sections(&context.hints().name(Command::RIGHT));
                 return draw_sections(&sections, self.scroll, context, body, &mut canvas);
             }
         }
+        // Only the score page scrolls, so a missed question reports no hidden rows.
         0
     }
 
-    fn aloud(&self) -> String {
-        match &self.shown {
-            Some((_, Picture::Case(case))) => case.aloud(),
-            Some((_, Picture::Decision(decision))) => decision.aloud(),
+    fn screen_reader_text(&self) -> String {
+        match self.question_page() {
+            Some(QuestionPage::Case(case)) => case.aloud(),
+            Some(QuestionPage::Decision(decision)) => decision.aloud(),
             None => read_aloud(&self.sections("The right arrow")),
         }
     }
@@ -305,8 +300,61 @@ impl Commands for ExamResult {
             offers.push(Offer::new(&[key], "missed questions", "Shows each with its picture."));
         }
         let again = if self.has_open_attempt { "resume your new attempt" } else { "new attempt" };
-        let says = "Takes the exam again. This page stays until that attempt ends.";
-        offers.push(Offer::new(&[Command::RestartStep], again, says));
+        let help = "Takes the exam again. This page stays until that attempt ends.";
+        offers.push(Offer::new(&[Command::RestartStep], again, help));
         offers
     }
+}
+
+/// Lists the questions that were answered wrongly. Cases and decisions are numbered separately.
+fn missed_questions(exam: &MarkedExam) -> Vec<MissedQuestion> {
+    let mut missed = Vec::new();
+    let mut cases = 0;
+    let mut decisions = 0;
+    for (step, answer) in exam.scored_answers() {
+        // `exam_case` returns the number that identifies an on-call case, or `None` for a decision.
+        if let Some(number) = exam_case(exam.case_seed(), step.name()) {
+            cases += 1;
+            if !answer.right
+                && let Some(diagnosis) = named_class(answer)
+            {
+                let mistake = Mistake::Case(number, diagnosis);
+                missed.push(MissedQuestion { name: format!("case {cases}"), mistake });
+            }
+        } else {
+            decisions += 1;
+            if !answer.right {
+                let mistake = Mistake::Decision(Box::new(step.clone()));
+                missed.push(MissedQuestion { name: format!("decision {decisions}"), mistake });
+            }
+        }
+    }
+    missed
+}
+
+/// Describes the diagnoses that count as right although another class was injected, because the
+/// evidence fits both classes.
+fn accepted_diagnoses(exam: &MarkedExam) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (case, (step, answer)) in (1..).zip(exam.scored_answers()) {
+        if let Some(number) = exam_case(exam.case_seed(), step.name())
+            && let Some(diagnosis) = named_class(answer)
+            && answer.right
+            && diagnosis != number.class()
+        {
+            let truth = number.class().title();
+            lines.push(format!("Case {case} was {truth}, but {} fits too.", diagnosis.title()));
+        }
+    }
+    lines
+}
+
+/// Returns the failure class that the learner chose in an on-call case.
+fn named_class(answer: &Answer) -> Option<Class> {
+    Class::ALL.into_iter().find(|class| Some(*class as usize) == answer.choice)
+}
+
+fn score_line(score: Score, half: &str) -> String {
+    let mark = if score.passes() { '✓' } else { '✗' };
+    format!("{mark} {} of {} {half} (pass mark {})", score.right, score.asked, score.needed())
 }

@@ -1,4 +1,11 @@
 //! An on-call case that was missed in the exam: its dashboard, the diagnosis and the real fault.
+//!
+//! The exam saves only the case's number and the learner's answer. A `Dealer` therefore simulates
+//! the case again, in short steps between frames.
+//!
+//! In an *on-call case*, the learner sees the dashboard of a faulty system, and must name the
+//! failure class (the *diagnosis*) and the node. *Probes* are extra checks that the learner can run
+//! first.
 
 use ratatui::layout::Rect;
 
@@ -17,49 +24,62 @@ use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::{self, Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
-/// From this height, there is room for the logs too.
-const LOGS_FROM: u16 = 30;
+/// Minimum height at which the dashboard includes the logs.
+const LOGS_MIN_HEIGHT: u16 = 30;
+/// Below this width, the dashboard extends into the page's margins.
+const MARGINS_MIN_WIDTH: u16 = 80;
 
 #[derive(Debug)]
 pub(super) enum MissedCase {
-    /// The case is being simulated again. The learner had named this class.
-    Dealing(Box<Dealer>, Class),
+    /// The case is being simulated again.
+    Simulating {
+        dealer: Box<Dealer>,
+        /// The class that the learner named.
+        diagnosis: Class,
+    },
     Ready {
         dashboard: Box<Dashboard>,
+        /// A sentence about the learner's answer.
         mistake: String,
+        /// A sentence about the real fault.
         truth: String,
     },
 }
 
 impl MissedCase {
-    pub fn new(number: CaseNumber, given: Class) -> MissedCase {
-        MissedCase::Dealing(Box::new(Dealer::new(number)), given)
+    pub fn new(number: CaseNumber, diagnosis: Class) -> MissedCase {
+        MissedCase::Simulating { dealer: Box::new(Dealer::new(number)), diagnosis }
     }
 
-    pub const fn is_dealing(&self) -> bool {
-        matches!(self, MissedCase::Dealing(..))
+    pub const fn is_simulating(&self) -> bool {
+        matches!(self, MissedCase::Simulating { .. })
     }
 
+    /// Simulates the case until it is ready or the next frame is due.
     pub fn work(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        while let MissedCase::Dealing(dealer, given) = self {
+        while let MissedCase::Simulating { dealer, diagnosis } = self {
             if let Some(case) = dealer.step() {
-                *self = MissedCase::of(case, *given);
+                *self = MissedCase::ready(case, *diagnosis);
             } else if out_of_time() {
                 return;
             }
         }
     }
 
-    fn of(case: Case, given: Class) -> MissedCase {
+    fn ready(case: Case, diagnosis: Class) -> MissedCase {
+        // `answer` is the correct answer for the case's first fault, not the learner's.
         let answer = &case.answers[0];
-        let said = given.title();
-        let mistake = if given == answer.class || Some(given) == answer.overlap {
-            format!("{} fits, but you named the wrong node.", english::capitalised(said))
-        } else if answer.accepted().contains(&given) {
-            // The saved answer has neither the node nor the probes.
-            format!("You said {said}, but for the wrong node, or when it no longer fitted.")
+        let title = diagnosis.title();
+        // The case was missed, so if the class is right, the node must have been wrong. `overlap`
+        // is another class whose definition the fault also meets.
+        let mistake = if diagnosis == answer.class || Some(diagnosis) == answer.overlap {
+            format!("{} fits, but you named the wrong node.", english::capitalised(title))
+        } else if answer.accepted().contains(&diagnosis) {
+            // This class fits the dashboard at first, but a probe may have ruled it out. The saved
+            // answer has neither the node nor the probes, so the exact reason is unknown.
+            format!("You said {title}, but for the wrong node, or when it no longer fitted.")
         } else {
-            format!("You said {said}.")
+            format!("You said {title}.")
         };
         let truth = text::finding(case.situation.system, &case.situation.faults[0], answer);
         MissedCase::Ready {
@@ -69,44 +89,59 @@ impl MissedCase {
         }
     }
 
+    /// Draws the dashboard, and the explanation below it.
     pub fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         let width = page::text_width(area).into();
-        let area =
-            page::draw_last_rows(&page::notice_rows(context.toast, area.width), area, canvas);
+        let notice = page::notice_rows(context.toast, area.width);
+        let area = page::draw_last_rows(&notice, area, canvas);
         let MissedCase::Ready { dashboard, mistake, truth } = self else {
-            let rows = spans::paragraph(StyleRole::Text, &self.aloud(), width);
-            draw_rows(&rows, split_top(area, 1).1, canvas);
+            let (_, body) = split_top(area, 1);
+            draw_rows(&spans::paragraph(StyleRole::Text, &self.aloud(), width), body, canvas);
             return;
         };
-        let marked = |style, mark: &str, text| {
-            spans::hanging(vec![(style, mark.to_owned())], StyleRole::Text, text, width)
-        };
-        let again =
-            format!("To play it again with a debrief, run: faultlab oncall {}", dashboard.number);
-        let rows = [
-            vec![Spans::new()],
-            marked(StyleRole::Failure, "✗ ", mistake),
-            marked(StyleRole::Title, "✓ ", truth),
-            spans::paragraph(StyleRole::Muted, &again, width),
-        ];
-        let rows = rows.concat();
+
+        let explanation = explanation_rows(mistake, truth, dashboard, width);
+        let (_, body) = split_top(area, page::gap(canvas.area));
+        let (mut dashboard_area, _) =
+            split_top(body, body.height.saturating_sub(explanation.len() as u16));
+        let height_max = dashboard_area.height;
+        if area.width < MARGINS_MIN_WIDTH {
+            // The table of nodes needs the page's margins too.
+            dashboard_area.x = dashboard_area.x.saturating_sub(1);
+            dashboard_area.width += 2;
+            dashboard_area = dashboard_area.intersection(canvas.buf.area);
+        }
+
+        // `Panel::Page` is the alert that paged the on-call engineer.
         let mut panels = vec![Panel::Page, Panel::Clients, Panel::Nodes];
-        if area.height >= LOGS_FROM {
+        if area.height >= LOGS_MIN_HEIGHT {
             panels.push(Panel::Logs);
         }
-        let body = split_top(area, page::gap(canvas.area)).1;
-        let picture = split_top(body, body.height.saturating_sub(rows.len() as u16)).0;
-        // The table of nodes needs the page's margins too.
-        let wide = Rect { x: picture.x.saturating_sub(1), width: picture.width + 2, ..picture };
-        let wide = if area.width < 80 { wide.intersection(canvas.buf.area) } else { picture };
-        let used = excerpt::draw(context, dashboard, &panels, wide, canvas.buf);
-        draw_rows(&rows, split_top(body, used.min(picture.height)).1, canvas);
+        // The dashboard may not fill its area. Start the explanation right below what it drew.
+        let height = excerpt::draw(context, dashboard, &panels, dashboard_area, canvas.buf);
+        let (_, below) = split_top(body, height.min(height_max));
+        draw_rows(&explanation, below, canvas);
     }
 
+    /// Returns the page as plain text, for a screen reader.
     pub fn aloud(&self) -> String {
         match self {
-            MissedCase::Dealing(..) => "Simulating the case again.".to_owned(),
+            MissedCase::Simulating { .. } => "Simulating the case again.".to_owned(),
             MissedCase::Ready { mistake, truth, .. } => format!("{mistake} {truth}"),
         }
     }
+}
+
+/// Wraps the learner's mistake, the real fault and the command that replays the case.
+fn explanation_rows(mistake: &str, truth: &str, dashboard: &Dashboard, width: usize) -> Vec<Spans> {
+    let mut rows = vec![Spans::new()];
+    for (style, mark, text) in
+        [(StyleRole::Failure, "✗ ", mistake), (StyleRole::Title, "✓ ", truth)]
+    {
+        rows.extend(spans::hanging(vec![(style, mark.to_owned())], StyleRole::Text, text, width));
+    }
+    let replay =
+        format!("To play it again with a debrief, run: faultlab oncall {}", dashboard.number);
+    rows.extend(spans::paragraph(StyleRole::Muted, &replay, width));
+    rows
 }

@@ -1,4 +1,8 @@
 //! A design decision that was missed in the exam: its picture, the choices and the feedback.
+//!
+//! A *design decision* is a multiple-choice question. The exam is a lesson, and the exercise screen
+//! draws a lesson's step from a `Lab`, the state of an open run. This page therefore builds a lab
+//! that is positioned at the question, and replaces the step's text with the feedback.
 
 use ratatui::layout::Rect;
 
@@ -12,6 +16,7 @@ use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 
+/// The question, reopened in a lab of its own so that the exercise screen can draw it.
 #[derive(Debug)]
 pub(super) struct MissedDecision {
     lab: Box<Lab>,
@@ -20,30 +25,33 @@ pub(super) struct MissedDecision {
 impl MissedDecision {
     pub fn new(question: MarkedQuestion) -> MissedDecision {
         let MarkedQuestion { tutor, session, mut feedback } = question;
-        // The feedback needs the rows of the sentences that led up to the question.
+        // Keep only the question's last sentence, to leave room on screen for the feedback.
         if let Some(Block::Question(text)) = feedback.first_mut()
             && let Some((_, last)) = text.rsplit_once(". ")
         {
             *text = last.to_owned();
         }
+
         let mut lab = Box::new(Lab::new(session, EXAM.to_owned()));
         lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
         lab.reset_view();
         if let Some(lesson) = lab.exercise_mut() {
             lesson.page.blocks = feedback;
-            // The first step would begin with the subtitle of the whole exam.
+            // `beat` is the step's number, from 1. Step 1 is drawn with the subtitle of the whole
+            // exam, so use 0 to leave that out.
             lesson.page.beat = 0;
         }
         MissedDecision { lab }
     }
 
     pub fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
-        if let Some(lesson) = &self.lab.guide {
+        if let Some(lesson) = self.lab.exercise() {
             let drawn = &mut Drawn::default();
             exercise::screen::draw_step(context, &self.lab, lesson, area, canvas, drawn);
         }
     }
 
+    /// Returns the page as plain text, for a screen reader.
     pub fn aloud(&self) -> String {
         self.lab.exercise().map(|lesson| lesson.page.plain()).unwrap_or_default()
     }

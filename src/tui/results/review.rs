@@ -1,4 +1,4 @@
-//! The end of a review: its score, and the date of the next.
+//! The page that ends a review, a quiz on earlier lessons: its score, and the date of the next one.
 
 use jiff::Span;
 use jiff::civil::{Date, date};
@@ -9,6 +9,7 @@ use super::{Section, draw_frame, draw_sections, read_aloud};
 use crate::english;
 use crate::lessons;
 use crate::tui::input::command::{Command, Scope};
+use crate::tui::lab::lesson_controller::ReviewAnswer;
 use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen};
@@ -20,8 +21,7 @@ const EPOCH: Date = date(1970, 1, 1);
 
 #[derive(Debug)]
 pub(crate) struct ReviewResult {
-    /// The lesson of each question, and whether the answer was right.
-    results: Vec<(&'static str, bool)>,
+    results: Vec<ReviewAnswer>,
     /// Today and the day of the next review, in days since the Unix epoch.
     today: u32,
     next: Option<u32>,
@@ -29,7 +29,7 @@ pub(crate) struct ReviewResult {
 }
 
 impl ReviewResult {
-    pub fn new(results: Vec<(&'static str, bool)>, today: u32, next: Option<u32>) -> ReviewResult {
+    pub fn new(results: Vec<ReviewAnswer>, today: u32, next: Option<u32>) -> ReviewResult {
         ReviewResult { results, today, next, scroll: 0 }
     }
 
@@ -45,18 +45,21 @@ impl ReviewResult {
 
     fn sections(&self) -> Vec<Section> {
         let mut missed = Vec::new();
-        for (lesson, is_right) in &self.results {
-            if !is_right {
-                missed.push(english::capitalised(&lessons::label(lesson)));
+        for answer in &self.results {
+            if !answer.is_right {
+                missed.push(english::capitalised(&lessons::label(answer.lesson)));
             }
         }
         let asked = self.results.len();
-        let mut sections = vec![
-            ("Score", vec![format!("{} of {asked} correct.", asked - missed.len())]),
-            ("Next review", self.next_review().into_iter().collect()),
-            ("To revisit", missed),
-        ];
-        sections.retain(|(_, text)| !text.is_empty());
+        let score = format!("{} of {asked} correct.", asked - missed.len());
+
+        let mut sections = vec![Section::single("Score", score)];
+        if let Some(text) = self.next_review() {
+            sections.push(Section::single("Next review", text));
+        }
+        if !missed.is_empty() {
+            sections.push(Section { label: "To revisit", paragraphs: missed });
+        }
         sections
     }
 }
@@ -92,7 +95,7 @@ impl Screen for ReviewResult {
         draw_sections(&self.sections(), self.scroll, context, body, &mut canvas)
     }
 
-    fn aloud(&self) -> String {
+    fn screen_reader_text(&self) -> String {
         read_aloud(&self.sections())
     }
 }

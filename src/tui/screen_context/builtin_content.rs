@@ -1,5 +1,8 @@
 //! The built-in lessons and scenarios that the home screen lists and opens, in both the terminal
 //! and web builds.
+//!
+//! The functions that open something return a `Start`, which tells the UI what to show. A *replay
+//! token* is a string that encodes a whole run, and an *incident* is the model of a real outage.
 
 use std::collections::BTreeMap;
 
@@ -31,8 +34,9 @@ pub(crate) enum LessonStatus {
     Failed,
     /// The lesson is the first one in the course that the user has not started.
     Next,
+    /// The lesson is not started, and is not the next one.
     #[default]
-    Open,
+    NotStarted,
 }
 
 impl LessonStatus {
@@ -44,7 +48,7 @@ impl LessonStatus {
             LessonStatus::Started => "started",
             LessonStatus::Failed => "failed",
             LessonStatus::Next => "next",
-            LessonStatus::Open => "",
+            LessonStatus::NotStarted => "",
         }
     }
 
@@ -54,33 +58,35 @@ impl LessonStatus {
     }
 
     /// Builds the home screen entry of a built-in lesson, marked with this progress status.
-    fn home_entry(self, name: &str, text: &str) -> Option<HomeEntry> {
-        let (question, minutes) = lessons::heading(text)?;
+    fn home_entry(self, name: &str, source: &str) -> Option<HomeEntry> {
+        let (question, minutes) = lessons::heading(source)?;
         let status = match self {
             LessonStatus::Done => ", done",
             LessonStatus::Started => ", started",
             LessonStatus::Failed => ", not passed yet",
             LessonStatus::Next => ", up next",
-            LessonStatus::Open => "",
+            LessonStatus::NotStarted => "",
         };
         let line = format!("{question} ({minutes} min{status})");
         Some(HomeEntry { protocol: self.id(), ..lesson_entry(name, line) })
     }
 
+    /// Returns the user's progress on the short path, which is the 30-minute introduction.
     pub(crate) fn of_short_path(saved: short_path::Saved<'_>) -> LessonStatus {
         match Stop::current(saved) {
-            Stop::Rest(_) => LessonStatus::Done,
+            // The path is over, and leads into the rest of the course.
+            Stop::AfterPath(_) => LessonStatus::Done,
             _ if short_path::is_followed(saved) => LessonStatus::Started,
-            _ => LessonStatus::Open,
+            _ => LessonStatus::NotStarted,
         }
     }
 
     /// Reads the user's progress status from a lesson's home screen entry.
     pub(crate) fn from_entry(listed: &HomeEntry) -> LessonStatus {
-        let mut all =
-            [LessonStatus::Done, LessonStatus::Started, LessonStatus::Failed, LessonStatus::Next]
-                .into_iter();
-        all.find(|status| status.id() == listed.protocol).unwrap_or(LessonStatus::Open)
+        [LessonStatus::Done, LessonStatus::Started, LessonStatus::Failed, LessonStatus::Next]
+            .into_iter()
+            .find(|status| status.id() == listed.protocol)
+            .unwrap_or(LessonStatus::NotStarted)
     }
 }
 
@@ -89,22 +95,28 @@ fn lesson_entry(name: &str, line: String) -> HomeEntry {
 }
 
 /// Lists the lessons with the user's progress, preceded by a review entry if any questions are due.
-pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<HomeEntry> {
-    let mut is_next = true;
-    let lessons = LESSONS.iter().filter_map(|(name, text)| {
-        let status = match known.get(*name) {
-            Some(kept) if kept.is_passed() => LessonStatus::Done,
-            Some(kept) if kept.finished > 0 => LessonStatus::Failed,
-            Some(kept) if kept.reached > 0 => LessonStatus::Started,
-            _ if std::mem::take(&mut is_next) => LessonStatus::Next,
-            _ => LessonStatus::Open,
+pub fn course(saved: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<HomeEntry> {
+    let mut entries = Vec::new();
+    let due_count = lessons::review_plan::due(saved, today).len();
+    if due_count > 0 {
+        let line = format!("{} due", english::count(due_count, "question"));
+        entries.push(lesson_entry(REVIEW_ENTRY, line));
+    }
+
+    let mut has_found_next = false;
+    for (name, source) in LESSONS {
+        // `finished` counts the completed attempts, and `reached` is how far the user has got.
+        let status = match saved.get(*name) {
+            Some(progress) if progress.is_passed() => LessonStatus::Done,
+            Some(progress) if progress.finished > 0 => LessonStatus::Failed,
+            Some(progress) if progress.reached > 0 => LessonStatus::Started,
+            _ if has_found_next => LessonStatus::NotStarted,
+            _ => LessonStatus::Next,
         };
-        status.home_entry(name, text)
-    });
-    let due = lessons::review_plan::due(known, today).len();
-    let review = (due > 0)
-        .then(|| lesson_entry(REVIEW_ENTRY, format!("{} due", english::count(due, "question"))));
-    review.into_iter().chain(lessons).collect()
+        has_found_next |= status == LessonStatus::Next;
+        entries.extend(status.home_entry(name, source));
+    }
+    entries
 }
 
 /// Returns the display name of the lesson or scenario that demonstrates a glossary term.
@@ -135,22 +147,26 @@ pub(crate) fn incident_title(name: &str) -> String {
     // Take the company's name from the incident file's title, because `name` is lower-case and
     // would lose capitals such as those in `GitHub`.
     let file = incidents::INCIDENTS.iter().find(|(known, _)| *known == name);
-    let title = file.and_then(|(_, text)| builtin::field(text, "title")?.split_once(','));
-    match title.zip(name.rsplit_once('-')) {
-        Some(((subject, _), (_, year))) => format!("{subject} {year}"),
-        None => english::capitalised(&name.replace('-', " ")),
+    if let Some((_, source)) = file
+        && let Some(title) = builtin::field(source, "title")
+        && let Some((company, _)) = title.split_once(',')
+        && let Some((_, year)) = name.rsplit_once('-')
+    {
+        return format!("{company} {year}");
     }
+    english::capitalised(&name.replace('-', " "))
 }
 
 /// The start of a link to a talk, as in `talk/silence/4`, and of one to its homework.
 pub(crate) const TALK_LINK: &str = "talk/";
 pub(crate) const HOMEWORK_LINK: &str = "homework/";
 
+/// Returns a built-in talk by name, or makes a talk from the run of a replay token.
 fn find_talk(name: &str) -> Result<Talk, String> {
-    if token::is_meant(name) {
-        let talk =
-            Replay::from_token(name).and_then(|it| talks::from_replay_or_lesson::of_run(&it));
-        return talk.map_err(|error| error.to_string());
+    let is_token = token::is_meant(name);
+    if is_token {
+        let replay = Replay::from_token(name).map_err(|error| error.to_string())?;
+        return talks::from_replay_or_lesson::of_run(&replay).map_err(|error| error.to_string());
     }
     let talk = talks::present(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
     talk.map_err(|report| report.to_string())
@@ -158,14 +174,23 @@ fn find_talk(name: &str) -> Result<Talk, String> {
 
 /// Opens a built-in talk or a replay token at its start, or with `/4` after it at that step.
 pub(crate) fn open_talk(link: &str) -> Result<Start, String> {
-    let numbered = link.rsplit_once('/').and_then(|(name, step)| Some((name, step.parse().ok()?)));
-    let name = numbered.map_or(link, |it| it.0);
-    let mut show = Presenter::new(name.to_owned(), find_talk(name)?);
-    show.stop = numbered.map_or(Ok(show.stop), |it| show.talk.numbered(it.1))?;
-    if show.talk.beats.is_empty() {
+    let mut name = link;
+    let mut step = None;
+    if let Some((before_slash, after_slash)) = link.rsplit_once('/')
+        && let Ok(number) = after_slash.parse()
+    {
+        name = before_slash;
+        step = Some(number);
+    }
+
+    let mut presenter = Presenter::new(name.to_owned(), find_talk(name)?);
+    if let Some(number) = step {
+        presenter.stop = presenter.talk.numbered(number)?;
+    }
+    if presenter.talk.beats.is_empty() {
         return Err("There is nothing to present.".to_owned());
     }
-    Ok(Start::Talk(Box::new(show)))
+    Ok(Start::Talk(Box::new(presenter)))
 }
 
 /// Opens the scenario of a talk's homework, with its task.
@@ -177,24 +202,32 @@ pub(crate) fn open_homework(talk: &Talk, seed: Option<u64>) -> Result<Start, Str
     let text = builtin::find(&homework.scenario).unwrap_or_default();
     let scenario = read_scenario(&homework.scenario, text).map_err(|report| report.to_string())?;
     let task = write_ron(homework).expect("an exercise is plain data");
-    Ok(Start::lab(scenario, seed.unwrap_or(SEED), Payload::Homework.wrap(&task)))
+    // `Start` has no field for the task, so it is encoded in the run's name.
+    let name = Payload::Homework.encode(&task);
+    Ok(Start::lab(scenario, seed.unwrap_or(SEED), name))
 }
 
 /// Lists the scenarios by protocol, with each protocol's fault-free scenario first.
 pub fn scenarios() -> Vec<HomeEntry> {
-    let listed = builtin::by_protocol().into_iter().map(|(name, title, protocol)| {
-        let (name, line) = (name.to_owned(), title.to_owned());
-        HomeEntry { room: EntryKind::Scenario, name, protocol: protocol.name, line }
-    });
-    listed.collect()
+    builtin::by_protocol()
+        .into_iter()
+        .map(|(name, title, protocol)| HomeEntry {
+            room: EntryKind::Scenario,
+            name: name.to_owned(),
+            protocol: protocol.name,
+            line: title.to_owned(),
+        })
+        .collect()
 }
 
 /// Returns what to open for a home screen entry that is a lesson or the review of due questions.
 /// Returns `None` for other kinds of entry.
-pub fn lesson(room: EntryKind, name: &str) -> Option<Start> {
-    let start =
-        || if name == REVIEW_ENTRY { Start::Review } else { Start::Lesson(name.to_owned()) };
-    (room == EntryKind::Lesson).then(start)
+pub fn lesson(kind: EntryKind, name: &str) -> Option<Start> {
+    match kind {
+        EntryKind::Lesson if name == REVIEW_ENTRY => Some(Start::Review),
+        EntryKind::Lesson => Some(Start::Lesson(name.to_owned())),
+        EntryKind::Scenario | EntryKind::Replay => None,
+    }
 }
 
 /// Opens a built-in scenario by name, any run by its replay token, or a link to a talk.
@@ -209,15 +242,20 @@ pub fn named(argument: &str) -> Result<Start, String> {
     if let Some(name) = argument.strip_prefix(HOMEWORK_LINK) {
         return open_homework(&find_talk(name)?, None);
     }
-    let source = if token::is_meant(argument) {
+
+    let is_token = token::is_meant(argument);
+    let source = if is_token {
         Replay::from_token(argument).map(|replay| RunSource::Replay(Box::new(replay)))
     } else {
-        RunSource::find(argument, true).ok_or_else(|| {
-            let names: Vec<&str> = builtin::SCENARIOS.iter().map(|(name, _)| *name).collect();
-            name_lookup::unknown("run", argument, "a scenario name or a replay token", &names)
-        })?
+        let loosely = true;
+        RunSource::find(argument, loosely).ok_or_else(|| unknown_run_message(argument))?
     };
-    source.and_then(|source| Start::of(source, None)).map_err(|refusal| refusal.to_string())
+    source.and_then(|source| Start::of(source, None)).map_err(|error| error.to_string())
+}
+
+fn unknown_run_message(argument: &str) -> String {
+    let names: Vec<&str> = builtin::SCENARIOS.iter().map(|(name, _)| *name).collect();
+    name_lookup::unknown("run", argument, "a scenario name or a replay token", &names)
 }
 
 impl Start {
@@ -236,17 +274,17 @@ impl Start {
     pub fn of(source: RunSource, seed: Option<u64>) -> Result<Start, ReplayError> {
         Ok(match source {
             RunSource::Scenario(name, described) => {
-                let usual =
+                let default_seed =
                     incidents::of(&described.scenario).map_or(SEED, |incident| incident.seed);
-                Start::Described { described, seed: seed.unwrap_or(usual), name }
+                Start::Described { described, seed: seed.unwrap_or(default_seed), name }
             }
             RunSource::Replay(replay) => {
                 let name = replay.name().unwrap_or("replay").to_owned();
-                let Reopened { session, parted } = replay.reopen()?;
+                let Reopened { session, parted: divergence } = replay.reopen()?;
                 let session = Box::new(session);
-                match parted {
+                match divergence {
                     None => Start::Replay { session, name },
-                    Some(parted) => Start::Reopened { session, name, parted },
+                    Some(divergence) => Start::Reopened { session, name, parted: divergence },
                 }
             }
         })

@@ -1,4 +1,12 @@
-//! Lays out a footer: a screen's own keys, and after them those that every screen has.
+//! Lays out a footer of key hints: a screen's own keys, and then the *common* ones, which every
+//! screen has.
+//!
+//! If a row is too short for all of them, the least important are left out. The others keep their
+//! order.
+//!
+//! `draw` and `row` are for a footer of one row. `rows` is for a footer that may wrap, so that none
+//! of the needed keys is left out. An `Offer` is a command with its label, and a `KeyHint` is the
+//! name of its key with that label.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -13,9 +21,8 @@ use crate::tui::widgets::paragraphs::split_bottom;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The common commands, in the order in which they get room. Help lists the rest, so it is first.
-const BY_NEED: [Command; 7] = [
-    Command::HELP,
+/// The common commands that get room after help and the screen's needed keys, most important first.
+const COMMON_BY_PRIORITY: [Command; 6] = [
     Command::BACK,
     Command::QUIT,
     Command::OpenLab,
@@ -29,91 +36,28 @@ pub(crate) struct Footer {
     needed: Vec<KeyHint>,
     /// Those that get what room is left.
     optional: Vec<KeyHint>,
-    common: Vec<(Command, KeyHint)>,
+    common: Vec<CommonKey>,
 }
 
-impl Context<'_> {
-    /// Draws rows of keys at the bottom of `area`, and returns the rest.
-    pub fn draw_keys(
-        &self,
-        rows: &[Row<'_>],
-        area: Rect,
-        buf: &mut Buffer,
-        drawn: &mut Drawn,
-    ) -> Rect {
-        let (rest, at) = split_bottom(area, rows.len() as u16);
-        self.add_buttons(key_row::draw(rows, at, buf), drawn);
-        rest
-    }
-
-    pub fn add_buttons(&self, buttons: Vec<KeySpot>, drawn: &mut Drawn) {
-        let row = |it: KeySpot| Some((it.area, self.keymap.number_of(&it.key)?));
-        drawn.rows.extend(buttons.into_iter().filter_map(row));
-    }
-
-    pub fn works(&self, offer: &Offer) -> bool {
-        offer.commands.iter().any(|it| is_common(*it) || self.refusal(*it).is_none())
-    }
-
-    /// Names the keys of offers. Those that have no key, or do not work now, are left out.
-    pub fn key_hints(&self, offers: &[Offer]) -> Vec<KeyHint> {
-        let hints = offers
-            .iter()
-            .filter(|it| self.works(it))
-            .map(|it| (self.hints().hint(&it.commands), it.label.into()));
-        hints.filter(|(key, _)| !key.is_empty()).collect()
-    }
+struct CommonKey {
+    command: Command,
+    hint: KeyHint,
 }
 
 impl Footer {
     pub fn new(context: &Context<'_>, needed: Vec<KeyHint>, optional: Vec<KeyHint>) -> Self {
-        let named = |it: Offer| Some((it.commands[0], context.key_hints(&[it]).pop()?));
-        let common = context.common_offers().into_iter().filter_map(named).collect();
+        let mut common = Vec::new();
+        for offer in context.common_offers() {
+            if let Some(hint) = context.offer_hint(&offer) {
+                common.push(CommonKey { command: offer.commands[0], hint });
+            }
+        }
         Footer { needed, optional, common }
     }
 
     /// Returns the footer with every key of the screen in front.
     pub fn of(context: &Context<'_>) -> Footer {
-        Footer::new(context, context.key_hints(&context.own_offers()), Vec::new())
-    }
-
-    /// Lists every key.
-    pub fn all(&self) -> Vec<KeyHint> {
-        let own = self.needed.iter().chain(&self.optional);
-        own.chain(self.common.iter().map(|(_, hint)| hint)).cloned().collect()
-    }
-
-    /// Chooses the keys that fit into one row.
-    pub fn row(&self, width: usize) -> Vec<KeyHint> {
-        let (all, own) = (self.all(), self.needed.len() + self.optional.len());
-        let place = |it: &Command| Some(own + self.common.iter().position(|(of, _)| of == it)?);
-        let by_need = (place(&BY_NEED[0]).into_iter().chain(0..self.needed.len()))
-            .chain(BY_NEED[1..].iter().filter_map(place))
-            .chain(self.needed.len()..own);
-        let (mut is_shown, mut free) = (vec![false; all.len()], width + GAP);
-        for index in by_need {
-            if let Some(rest) = free.checked_sub(columns(&all[index])) {
-                (is_shown[index], free) = (true, rest);
-            }
-        }
-        all.into_iter().zip(is_shown).filter_map(|(hint, shown)| shown.then_some(hint)).collect()
-    }
-
-    /// Wraps the needed keys after `first`. The others follow in the last row. They get a new one if
-    /// `is_roomy`, or if there is no room for the way out.
-    pub fn rows(mut self, first: Row<'_>, width: usize, is_roomy: bool) -> Vec<Row<'_>> {
-        let needed = std::mem::take(&mut self.needed);
-        let mut rows = key_row::wrap(first, &needed, width);
-        let ways_out = self.common.iter().filter(|(it, _)| BY_NEED[..2].contains(it));
-        let wanted = if is_roomy { self.all() } else { ways_out.map(|it| it.1.clone()).collect() };
-        let wanted: usize = wanted.iter().map(columns).sum();
-        let empty = Row::new(rows[0].theme);
-        let last = rows.pop_if(|it| it.is_empty() || it.width() + wanted <= width);
-        let last = last
-            .map_or(empty, |it| it.say(StyleRole::Text, if needed.is_empty() { "" } else { "  " }));
-        let others = self.row(width.saturating_sub(last.width()));
-        rows.extend(key_row::wrap(last, &others, width));
-        rows
+        Footer::new(context, context.key_hints(&context.screen_offers()), Vec::new())
     }
 
     /// Draws the keys that fit into the last row of `area`, and returns the rest.
@@ -124,7 +68,123 @@ impl Footer {
         buf: &mut Buffer,
         drawn: &mut Drawn,
     ) -> Rect {
-        let (hints, width) = (self.row(area.width.into()), area.width.into());
-        context.draw_keys(&key_row::wrap(Row::new(context.theme), &hints, width), area, buf, drawn)
+        let width = usize::from(area.width);
+        let rows = key_row::wrap(Row::new(context.theme), &self.row(width), width);
+        context.draw_keys(&rows, area, buf, drawn)
+    }
+
+    /// Lists every key, in the order in which they are shown.
+    pub fn all(&self) -> Vec<KeyHint> {
+        let common = self.common.iter().map(|key| &key.hint);
+        self.needed.iter().chain(&self.optional).chain(common).cloned().collect()
+    }
+
+    /// Chooses the keys that fit into one row.
+    pub fn row(&self, width: usize) -> Vec<KeyHint> {
+        let hints = self.all();
+        let mut is_shown = vec![false; hints.len()];
+        // The last hint needs no gap after it.
+        let mut free_columns = width + GAP;
+        for index in self.indices_by_priority() {
+            let hint_columns = columns(&hints[index]);
+            if hint_columns <= free_columns {
+                is_shown[index] = true;
+                free_columns -= hint_columns;
+            }
+        }
+        hints.into_iter().zip(is_shown).filter(|(_, shown)| *shown).map(|(hint, _)| hint).collect()
+    }
+
+    /// Lists the keys by their index in `all`, in the order in which they get room.
+    fn indices_by_priority(&self) -> Vec<usize> {
+        let first_optional = self.needed.len();
+        let first_common = first_optional + self.optional.len();
+        let index_of = |command: Command| {
+            Some(first_common + self.common.iter().position(|key| key.command == command)?)
+        };
+
+        let mut indices = Vec::new();
+        // Help comes first, because it lists the keys that are left out.
+        indices.extend(index_of(Command::HELP));
+        indices.extend(0..first_optional);
+        indices.extend(COMMON_BY_PRIORITY.into_iter().filter_map(index_of));
+        indices.extend(first_optional..first_common);
+        indices
+    }
+
+    /// Wraps all the needed keys after `first`, and then adds one row's worth of the other keys.
+    ///
+    /// Those share the last row if it has room for help and the key that leaves the screen. If
+    /// `is_roomy`, they share it only if it has room for all of them.
+    pub fn rows(mut self, first: Row<'_>, width: usize, is_roomy: bool) -> Vec<Row<'_>> {
+        let theme = first.theme;
+        // From here on, `self` has only the other keys.
+        let needed = std::mem::take(&mut self.needed);
+        let mut rows = key_row::wrap(first, &needed, width);
+
+        // Continue the last row if the wanted keys fit into it, and otherwise start a new one.
+        let wanted_width: usize =
+            if is_roomy { self.all().iter().map(columns).sum() } else { self.essential_width() };
+        let shared_row = rows.pop_if(|row| row.is_empty() || row.width() + wanted_width <= width);
+        let last_row = match shared_row {
+            Some(row) => row.say(StyleRole::Text, if needed.is_empty() { "" } else { "  " }),
+            None => Row::new(theme),
+        };
+
+        let others = self.row(width.saturating_sub(last_row.width()));
+        rows.extend(key_row::wrap(last_row, &others, width));
+        rows
+    }
+
+    /// Returns the columns that help and the key that leaves the screen take.
+    fn essential_width(&self) -> usize {
+        self.common
+            .iter()
+            .filter(|key| key.command == Command::HELP || key.command == Command::BACK)
+            .map(|key| columns(&key.hint))
+            .sum()
+    }
+}
+
+impl Context<'_> {
+    /// Draws rows of keys at the bottom of `area`, and returns the area above them.
+    pub fn draw_keys(
+        &self,
+        rows: &[Row<'_>],
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> Rect {
+        let (above, key_area) = split_bottom(area, rows.len() as u16);
+        let buttons = key_row::draw(rows, key_area, buf);
+        self.add_buttons(buttons, drawn);
+        above
+    }
+
+    /// Makes keys that have been drawn clickable.
+    pub fn add_buttons(&self, buttons: Vec<KeySpot>, drawn: &mut Drawn) {
+        for button in buttons {
+            if let Some(number) = self.keymap.number_of(&button.key) {
+                drawn.rows.push((button.area, number));
+            }
+        }
+    }
+
+    /// Returns whether any command of an offer works now.
+    pub fn works(&self, offer: &Offer) -> bool {
+        offer.commands.iter().any(|command| is_common(*command) || self.refusal(*command).is_none())
+    }
+
+    /// Names the keys of offers. Those that have no key, or do not work now, are left out.
+    pub fn key_hints(&self, offers: &[Offer]) -> Vec<KeyHint> {
+        offers.iter().filter_map(|offer| self.offer_hint(offer)).collect()
+    }
+
+    fn offer_hint(&self, offer: &Offer) -> Option<KeyHint> {
+        if !self.works(offer) {
+            return None;
+        }
+        let keys = self.hints().hint(&offer.commands);
+        (!keys.is_empty()).then(|| (keys, offer.label.to_owned()))
     }
 }

@@ -1,4 +1,8 @@
-//! The frame of a screen: a header, a body of rows that can scroll, and a footer of keys.
+//! Building blocks for screens that are made of rows of text, such as on-call cases and design
+//! briefs.
+//!
+//! A `Frame` lays out headings, paragraphs and banners as `Row`s for its width. It then draws them
+//! as a header, a body that can scroll, and a footer of keys.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -18,21 +22,35 @@ use crate::tui::widgets::{key_row, scroll};
 
 /// The width from which the screen has a margin on each side.
 const MARGIN_FROM: u16 = 90;
-/// The height from which a banner is drawn in block letters.
+/// The size from which a banner is drawn in block letters.
+const BANNER_WIDTH_MIN: usize = 100;
 const BANNER_HEIGHT_MIN: u16 = 30;
-/// The height from which the common keys get a row of their own if they need it.
+/// The width from which a fault, its error and its failure are side by side.
+const CHAIN_COLUMNS_FROM: usize = 76;
+/// The width of their labels if they are stacked instead.
+const CHAIN_LABEL_WIDTH: usize = 9;
+/// The height from which the keys that all screens share get a row of their own if they need it.
 const ROOMY_FROM: u16 = 28;
 const PROGRESS_WIDTH: usize = 30;
 
 /// Related commands, and their label in a footer.
 pub(crate) type Labelled<'a> = (&'a [Command], &'static str);
 
+/// One stage of the chain from a fault to an error to a failure.
+struct ChainStage<'a> {
+    title: &'static str,
+    style: StyleRole,
+    sentences: &'a [String],
+}
+
+/// The area and buffer of one screen. Only the `draw_` methods draw: the others lay out.
 pub(crate) struct Frame<'a, 'b> {
     /// The name of the screen, which begins the header.
     name: &'static str,
     context: Context<'a>,
     pub theme: &'a Theme,
     pub hints: Hints<'a>,
+    /// The message currently shown to the user.
     pub toast: Option<&'a str>,
     pub area: Rect,
     pub buf: &'b mut Buffer,
@@ -47,7 +65,8 @@ impl<'a, 'b> Frame<'a, 'b> {
         area: Rect,
         buf: &'b mut Buffer,
     ) -> Frame<'a, 'b> {
-        let area = area.inner(Margin::new(u16::from(area.width >= MARGIN_FROM), 0));
+        let has_margin = area.width >= MARGIN_FROM;
+        let area = area.inner(Margin::new(has_margin.into(), 0));
         Frame {
             name,
             context: *context,
@@ -61,10 +80,10 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Lays out rows for a column that is only `width` wide.
-    pub fn narrowed<T>(&mut self, width: usize, rows: impl FnOnce(&Self) -> T) -> T {
-        let whole = std::mem::replace(&mut self.area.width, width as u16);
-        let rows = rows(self);
-        self.area.width = whole;
+    pub fn narrowed<T>(&mut self, width: usize, lay_out: impl FnOnce(&Self) -> T) -> T {
+        let full_width = std::mem::replace(&mut self.area.width, width as u16);
+        let rows = lay_out(self);
+        self.area.width = full_width;
         rows
     }
 
@@ -88,13 +107,14 @@ impl<'a, 'b> Frame<'a, 'b> {
     /// Returns a section heading that is `width` wide, with the first of `notes` that fits.
     pub fn heading(&self, title: &str, notes: &[&str], width: usize) -> Row<'a> {
         let mut row = self.row().say(StyleRole::Title, format!("{title} "));
-        let note = notes.iter().find(|note| row.width() + note.width() <= width);
-        note.inspect(|note| row.add(StyleRole::Muted, format!("{note} ")));
+        if let Some(note) = notes.iter().find(|note| row.width() + note.width() <= width) {
+            row.add(StyleRole::Muted, format!("{note} "));
+        }
         let rule = "─".repeat(width.saturating_sub(row.width()));
         row.say(StyleRole::Border, rule)
     }
 
-    /// Returns the key that goes on, highlighted, with its label.
+    /// Returns the key that continues, highlighted, with its label.
     pub fn main_key(&self, label: &str) -> Row<'a> {
         let key = format!(" {} ", self.hints.name(Command::OPEN));
         let mut row = self.row();
@@ -104,7 +124,8 @@ impl<'a, 'b> Frame<'a, 'b> {
 
     /// Names the keys of commands. Unbound commands are left out.
     pub fn named(&self, keys: &[Labelled<'_>]) -> Vec<KeyHint> {
-        let hints = keys.iter().map(|(it, label)| (self.hints.hint(it), (*label).to_owned()));
+        let hints =
+            keys.iter().map(|(commands, label)| (self.hints.hint(commands), (*label).to_owned()));
         hints.filter(|(key, _)| !key.is_empty()).collect()
     }
 
@@ -116,12 +137,15 @@ impl<'a, 'b> Frame<'a, 'b> {
         optional: &[Labelled<'_>],
     ) -> Vec<Row<'a>> {
         let footer = Footer::new(&self.context, self.named(needed), self.named(optional));
-        footer.rows(first, self.width(), self.area.height >= ROOMY_FROM)
+        let is_roomy = self.area.height >= ROOMY_FROM;
+        footer.rows(first, self.width(), is_roomy)
     }
 
     /// Like `footer`, for a page that can spare a row at any height.
     pub fn full_footer(&self, first: Row<'a>, keys: &[Labelled<'_>]) -> Vec<Row<'a>> {
-        Footer::new(&self.context, self.named(keys), Vec::new()).rows(first, self.width(), true)
+        let footer = Footer::new(&self.context, self.named(keys), Vec::new());
+        let is_roomy = true;
+        footer.rows(first, self.width(), is_roomy)
     }
 
     /// Returns the top row: the first of `titles` that fits beside `right`.
@@ -136,86 +160,119 @@ impl<'a, 'b> Frame<'a, 'b> {
 
     /// Returns a word in block letters with paragraphs beside it. The first paragraph is bold.
     pub fn banner(&self, word: &'static str, style: StyleRole, texts: &[String]) -> Vec<Row<'a>> {
-        let is_big = self.area.height >= BANNER_HEIGHT_MIN && self.width() >= 100;
-        let letters = if is_big && !self.theme.ascii {
+        let has_room = self.area.height >= BANNER_HEIGHT_MIN && self.width() >= BANNER_WIDTH_MIN;
+        let word_rows: Vec<String> = if has_room && !self.theme.ascii {
             big_text::big(word, Size::Tall).into_iter().map(|row| row + "    ").collect()
         } else {
             vec![format!("{word} ")]
         };
-        let indent = letters[0].width();
-        let styles = std::iter::once(StyleRole::Title).chain(std::iter::repeat(StyleRole::Text));
+        let indent = word_rows[0].width();
+
         let mut lines: Vec<(StyleRole, String)> = Vec::new();
-        for (text, style) in texts.iter().zip(styles) {
-            let wrapped = wrapped(text, self.width().saturating_sub(indent).max(1));
-            lines.extend(wrapped.into_iter().map(|line| (style, line)));
+        for (index, text) in texts.iter().enumerate() {
+            let text_style = if index == 0 { StyleRole::Title } else { StyleRole::Text };
+            for line in wrapped(text, self.width().saturating_sub(indent).max(1)) {
+                lines.push((text_style, line));
+            }
         }
-        if lines.len() < letters.len() {
+        if lines.len() < word_rows.len() {
+            // A short text starts at the second row of the letters, and is padded to their last.
             lines.insert(0, (StyleRole::Text, String::new()));
+            lines.resize(word_rows.len(), (style, String::new()));
         }
-        let row = |index: usize| {
-            let margin = padded(letters.get(index).map_or("", String::as_str), indent);
-            let (ink, line) = lines.get(index).cloned().unwrap_or((style, String::new()));
-            self.row().say(style, margin).say(ink, line)
-        };
-        (0..letters.len().max(lines.len())).map(row).collect()
+
+        let mut rows = Vec::new();
+        for (index, (text_style, line)) in lines.into_iter().enumerate() {
+            let margin = padded(word_rows.get(index).map_or("", String::as_str), indent);
+            rows.push(self.row().say(style, margin).say(text_style, line));
+        }
+        rows
     }
 
+    /// Draws rows from the row with index `top` on, and records their keys in `buttons`.
     pub fn draw_rows(&mut self, top: usize, rows: &[Row<'_>]) {
-        self.buttons.extend(key_row::draw(rows, split_top(self.area, top as u16).1, self.buf));
+        let (_, area) = split_top(self.area, top as u16);
+        let buttons = key_row::draw(rows, area, self.buf);
+        self.buttons.extend(buttons);
     }
 
     /// Draws `body` between a header and a footer. Returns how far it can be scrolled.
     pub fn draw_scrolled(
         &mut self,
-        (header, body, mut footer): (Row<'a>, &[Row<'a>], Vec<Row<'a>>),
+        header: Row<'a>,
+        body: &[Row<'a>],
+        mut footer: Vec<Row<'a>>,
         scroll: usize,
     ) -> usize {
         if let Some(toast) = self.toast {
             footer.splice(0..0, self.paragraph(StyleRole::Accent, toast));
         }
-        let room = usize::from(self.area.height).saturating_sub(1 + footer.len());
+        let body_height = usize::from(self.area.height).saturating_sub(1 + footer.len());
         self.draw_rows(0, &[header]);
-        self.draw_rows(room + 1, &footer);
-        let area = split_top(split_top(self.area, 1).1, room as u16).0;
+        self.draw_rows(1 + body_height, &footer);
+
+        let (_, below_header) = split_top(self.area, 1);
+        let (area, _) = split_top(below_header, body_height as u16);
         let mut canvas = Canvas { buf: self.buf, theme: self.theme, area };
         scroll::draw(body, (scroll, &self.hints.hint(&PAGES)), area, &mut canvas)
     }
 
-    /// Returns the fault, the error and the failure, in three columns if they fit.
+    /// Lays out sentences about the fault, the error and the failure, in three columns if they fit.
     pub fn chain(&self, [faults, errors, failures]: [&[String]; 3]) -> Vec<Row<'a>> {
-        let parts = [
-            ("FAULT", StyleRole::Active, faults),
-            ("ERROR", StyleRole::Error, errors),
-            ("FAILURE for clients", StyleRole::Failure, failures),
+        let stages = [
+            ChainStage { title: "FAULT", style: StyleRole::Active, sentences: faults },
+            ChainStage { title: "ERROR", style: StyleRole::Error, sentences: errors },
+            ChainStage {
+                title: "FAILURE for clients",
+                style: StyleRole::Failure,
+                sentences: failures,
+            },
         ];
-        if self.width() < 76 {
-            let part = |(title, style, texts): (&str, StyleRole, &[String])| {
-                let label =
-                    self.row().say(style, padded(title.split(' ').next().unwrap_or(title), 9));
-                self.hanging(&label, StyleRole::Text, &texts.join(" "))
-            };
-            return parts.into_iter().flat_map(part).collect();
+        if self.width() < CHAIN_COLUMNS_FROM {
+            self.stacked_chain(&stages)
+        } else {
+            self.chain_in_columns(&stages)
         }
-        let step = self.width().div_ceil(3);
-        let mut rows = vec![self.row()];
-        for (place, (title, style, texts)) in parts.into_iter().enumerate() {
-            let (x, width) = (place * step, step - 2);
-            let rule = "━".repeat(width - title.len() - 2);
-            let head = format!("{title} {rule}{}", if place < 2 { '►' } else { '━' });
-            let lines = texts.iter().flat_map(|text| wrapped(text, width));
-            let lines =
-                [(style, head)].into_iter().chain(lines.map(|line| (StyleRole::Text, line)));
-            for (index, (style, line)) in lines.enumerate() {
-                rows.resize(rows.len().max(index + 1), self.row());
-                let indent = " ".repeat(x - rows[index].width());
-                rows[index].add(style, indent + &line);
+    }
+
+    fn stacked_chain(&self, stages: &[ChainStage<'_>]) -> Vec<Row<'a>> {
+        let mut rows = Vec::new();
+        for stage in stages {
+            let first_word = stage.title.split(' ').next().unwrap_or(stage.title);
+            let label = self.row().say(stage.style, padded(first_word, CHAIN_LABEL_WIDTH));
+            rows.extend(self.hanging(&label, StyleRole::Text, &stage.sentences.join(" ")));
+        }
+        rows
+    }
+
+    /// Gives each stage a column, under a heading such as `FAULT ━━━►`.
+    fn chain_in_columns(&self, stages: &[ChainStage<'_>]) -> Vec<Row<'a>> {
+        let column_width = self.width().div_ceil(stages.len());
+        let text_width = column_width - 2;
+
+        let mut rows = Vec::new();
+        for (column, stage) in stages.iter().enumerate() {
+            // The heading fills the text width. The space and the tip take two of its columns.
+            let shaft = "━".repeat(text_width - stage.title.len() - 2);
+            let is_last = column + 1 == stages.len();
+            let tip = if is_last { '━' } else { '►' };
+            let mut lines = vec![(stage.style, format!("{} {shaft}{tip}", stage.title))];
+            for line in stage.sentences.iter().flat_map(|text| wrapped(text, text_width)) {
+                lines.push((StyleRole::Text, line));
+            }
+
+            rows.resize(rows.len().max(lines.len()), self.row());
+            for (row, (style, line)) in rows.iter_mut().zip(lines) {
+                let indent = " ".repeat(column * column_width - row.width());
+                row.add(style, indent + &line);
             }
         }
         rows
     }
 
-    pub fn progress(&self, (done, all): (usize, usize)) -> Row<'a> {
-        let filled = PROGRESS_WIDTH * done / all.max(1);
+    /// Returns a progress bar.
+    pub fn progress(&self, (done, total): (usize, usize)) -> Row<'a> {
+        let filled = PROGRESS_WIDTH * done / total.max(1);
         let bar = self.row().say(StyleRole::Accent, "█".repeat(filled));
         bar.say(StyleRole::Border, "·".repeat(PROGRESS_WIDTH - filled))
     }

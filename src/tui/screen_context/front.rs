@@ -15,30 +15,45 @@ pub(crate) enum Front<'a> {
     Board(&'a dyn Commands),
     /// The top of the stack: a lesson, an on-call case, a design or a menu.
     Screen(&'a dyn Screen),
+    /// The explanation of a run's failure, which `w` opens.
     Explanation(&'a Lab),
     /// An exercise, a review, the exam, or a lesson of an older format.
     Exercise(&'a Lab, &'a LessonController),
     /// A step of a talk, until the speaker experiments with its run.
     Slide(&'a Lab, &'a Presenter),
+    /// A run whose clock is stopped, so that the user decides what happens to each message.
     Manual(&'a Lab),
+    /// The replay of a real outage.
     Incident(&'a Lab),
+    /// An ordinary run.
     Lab(&'a Lab),
 }
 
 impl<'a> Front<'a> {
     /// Returns the screen of a run that nothing covers.
-    pub fn of_run(lab: &'a Lab, talk: Option<&'a Presenter>) -> Front<'a> {
-        match (lab.leading_exercise(), talk) {
-            (Some(lesson), _) => Front::Exercise(lab, lesson),
-            (_, Some(talk)) if talk.has_put(lab) => Front::Slide(lab, talk),
-            _ if lab.is_in_manual_mode() && !lab.details && !lab.is_comparing() => {
-                Front::Manual(lab)
-            }
-            _ if incident::is_shown(lab) => Front::Incident(lab),
-            _ => Front::Lab(lab),
+    pub fn of_run(lab: &'a Lab, presenter: Option<&'a Presenter>) -> Front<'a> {
+        if let Some(exercise) = lab.leading_exercise() {
+            return Front::Exercise(lab, exercise);
+        }
+        // Show the slide for as long as the run is in the state that the talk prescribes.
+        if let Some(presenter) = presenter
+            && presenter.has_put(lab)
+        {
+            return Front::Slide(lab, presenter);
+        }
+
+        // The detail panes and a side-by-side comparison use the ordinary screen even in manual
+        // mode.
+        if lab.is_in_manual_mode() && !lab.details && !lab.is_comparing() {
+            Front::Manual(lab)
+        } else if incident::is_shown(lab) {
+            Front::Incident(lab)
+        } else {
+            Front::Lab(lab)
         }
     }
 
+    /// Returns the scope in which the keymap looks up this screen's keys.
     pub fn scope(self) -> Scope {
         match self {
             Front::Board(board) => board.scope(),

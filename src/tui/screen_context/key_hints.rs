@@ -1,12 +1,17 @@
 //! Chooses the key hints and status text shown with a run.
+//!
+//! The *lab* is the screen that shows a run. It may also be playing an *incident* (a real outage),
+//! a talk, or a *comparison* of the run with a changed copy. Each of those adds its own keys.
+
+use std::iter;
 
 use super::Context;
 use super::footer::Footer;
 use super::screen::Offer;
 use crate::faults::Target;
-use crate::sim::collections::Sort;
+use crate::sim::Span;
 use crate::tui::input::action::{Action, TalkAction};
-use crate::tui::input::command::{Command, MILESTONES, NUDGES};
+use crate::tui::input::command::{Command, MILESTONES, SMALLER_LARGER};
 use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};
@@ -14,145 +19,239 @@ use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::widgets::key_row::KeyHint;
 
+/// Collects the controls shown with a run: the key hints, the fault target, the playback status and
+/// any notice or caption.
+pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
+    // A talk shows a caption, its `card`, unless the speaker is experimenting with the run.
+    let card = context.presenter.and_then(|presenter| presenter.card(lab));
+    let mut status = playback_status(lab);
+    let mut slide_counter = None;
+    if card.is_some() {
+        slide_counter = context.presenter.map(Presenter::counter);
+    } else if context.presenter.is_some() {
+        status = format!("experiment   {status}");
+    }
+
+    Controls {
+        keymap: context.keymap,
+        aim: fault_target(lab),
+        picture: lab.picture,
+        keys: fitting_keys(context, lab, slide_counter),
+        said: notice(context, lab),
+        time: status,
+        card,
+    }
+}
+
+/// Lists the keys that fit into the footer. In an older talk, the slide's number follows them, as
+/// a hint that has no label.
+fn fitting_keys(context: &Context<'_>, lab: &Lab, slide_counter: Option<String>) -> Vec<KeyHint> {
+    let (screen_width, _) = context.size;
+    let margins = 2;
+    let counter_width = slide_counter.as_ref().map_or(0, |counter| counter.len() + 3);
+    let width = usize::from(screen_width).saturating_sub(margins + counter_width);
+
+    let mut keys = footer(context, lab).row(width);
+    if let Some(counter) = slide_counter {
+        keys.push((counter, String::new()));
+    }
+    keys
+}
+
+/// Says whether the run is playing, and how fast. An incident shows its speed only if the user has
+/// set it.
 fn playback_status(lab: &Lab) -> String {
-    match lab.incident.shown() {
-        _ if !lab.running => "paused".to_owned(),
-        Some(_) if lab.user_controls_time() && lab.pace.is_by_hand() => {
-            format!("playing at {}%", lab.pace.within(100).0)
-        }
-        Some(_) => "playing".to_owned(),
-        None => lab.pace.words(),
+    if !lab.running {
+        return "paused".to_owned();
     }
+    if lab.incident.shown().is_none() {
+        return lab.pace.words();
+    }
+    if lab.user_controls_time() && lab.pace.is_by_hand() {
+        // The simulated microseconds per 100 real ones are the speed in percent.
+        let Span(percent) = lab.pace.within(100);
+        return format!("playing at {percent}%");
+    }
+    "playing".to_owned()
 }
 
-/// Lists those of the lab's keys that matter now. The help has the others.
-fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
-    let works = |command: Command| command.unavailable_reason(context).is_none();
-    if lab.judged_comparison().is_some() {
-        let keys = [
-            (Action::Run.into(), "play both on"),
-            (Command::OtherRun, "keep the other"),
-            (Action::Compare.into(), "change"),
-            (Action::Why.into(), "why"),
-        ];
-        let keys = keys.into_iter().filter(|(command, _)| works(*command));
-        let hint = |(command, label)| key_hint(context.hints().names(command).take(1), label);
-        return keys.filter_map(hint).collect();
+/// Returns the message that takes the place of the lab's usual suggestion, if there is one.
+fn notice(context: &Context<'_>, lab: &Lab) -> Option<String> {
+    if let Some(toast) = context.toast {
+        return Some(toast.to_owned());
     }
-    let is_comparing = lab.is_comparing();
-    let shows_levels = lab.picture == Picture::ServiceLevels;
-    let repair = lab.repair_offer();
-    let keys: [(bool, Command, &str); 12] = [
-        (context.presenter.is_some() && !is_comparing, Action::Compare.into(), "what if"),
-        (is_comparing, Command::OtherRun, "keep the other"),
-        (is_comparing, Action::Compare.into(), "change"),
-        (
-            lab.comparison().is_some_and(|it| it.twin.shared.parting.is_some()),
-            Command::OPEN,
-            "go to divergence",
-        ),
-        (matches!(lab.picture, Picture::SpaceTime(_)), Action::Picture.into(), "cluster"),
-        (lab.viewpoint().is_some(), Action::Observe.into(), "next point of view"),
-        (true, Action::ServiceLevels.into(), if shows_levels { "graph" } else { "service levels" }),
-        (
-            !matches!(repair, Some(Err(_))),
-            Action::Heal.into(),
-            if repair.is_some() { "repair" } else { "heal" },
-        ),
-        (true, Action::Run.into(), if lab.running { "pause" } else { "run" }),
-        (!lab.running, Action::Next.into(), "step"),
-        (true, Action::Why.into(), "why"),
-        (lab.faults.is_empty(), Command::Manual, "manual"),
-    ];
-    let (arrows, label) = target_key_hint(context.keymap, &target(lab));
-    let target = (arrows, context.theme.tell(label).into_owned());
-    let keys = keys.into_iter().filter(|(matters, command, _)| *matters && works(*command));
-    let hints =
-        keys.filter_map(|(_, it, label)| key_hint(context.hints().names(it).take(1), label));
-    let has_target = works(Action::Class('1').into());
-    let target = has_target.then_some(target);
-    let mut hints: Vec<KeyHint> = target.into_iter().chain(hints).collect();
-    // The keys of a number come first, and leave no room for the target.
-    if lab.dial().is_some() && has_target {
-        hints.rotate_left(1);
+    let is_event_selected = lab.event.is_some();
+    if is_event_selected {
+        return None;
     }
-    // A talk's own keys take half of the row, and a paused run must still say how it goes on.
-    let run = context.hints().name(Action::Run);
-    if context.presenter.is_some() && !lab.running {
-        hints.order_by_key(|(key, _)| *key != run);
-    }
-    hints
+    // Say what the homework still lacks, because the usual suggestion would lead away from it.
+    lab.homework.as_ref()?.shortfall(lab.session())
 }
 
-fn target(lab: &Lab) -> Target {
+fn fault_target(lab: &Lab) -> Target {
     lab.aimed().map_or(Target::Leader, Target::Node)
 }
 
 /// Returns the footer of the open run, or of the talk that shows it.
 pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
-    if let Front::Slide(lab, show) = context.front {
+    if let Front::Slide(lab, presenter) = context.front {
         let what_if = context.key_hints(&[Offer::of(Action::Compare, "what if")]);
-        return Footer::new(context, show.hints(lab, context.keymap), what_if);
+        return Footer::new(context, presenter.hints(lab, context.keymap), what_if);
     }
+
+    let mut needed = leading_keys(context, lab);
     let mut optional = Vec::new();
-    let mut keys = if matches!(context.front, Front::Incident(_)) {
+    if matches!(context.front, Front::Incident(_)) {
         let offers = context.offers();
-        let named = |offer: &Offer| {
-            let keys = offer.commands.iter().map(|command| context.hints().name(*command));
-            match offer.commands.len() {
-                ..=2 => key_hint(keys, offer.label),
-                _ => key_hint([context.hints().hint(&offer.commands)].into_iter(), offer.label),
-            }
-        };
-        // The help has those that follow the sources.
-        let main = offers.split_inclusive(|it| it.commands == [Action::Details.into()]).take(1);
-        let steps = offers.iter().find(|offer| offer.commands == MILESTONES);
-        optional.extend(steps.and_then(named));
-        main.flatten().filter_map(named).collect()
+        needed.extend(main_incident_keys(context, &offers));
+        if let Some(step) = offers.iter().find(|offer| offer.commands == MILESTONES) {
+            optional.extend(offer_hint(context, step));
+        }
+    } else if lab.judged_comparison().is_some() {
+        // Both runs have paused to show the result of the comparison.
+        needed.extend(comparison_result_keys(context));
     } else {
-        lab_keys(context, lab)
-    };
-    if lab.dial().is_some() {
-        keys.splice(
-            0..0,
-            key_hint(NUDGES.iter().map(|key| context.hints().name(*key)), "smaller, larger"),
-        );
+        needed.extend(lab_keys(context, lab));
     }
-    if context.presenter.is_some() {
-        let of_talk = [(TalkAction::Next, "next"), (TalkAction::Replay, "back to the talk")];
-        let hint = |(action, label)| key_hint([context.keymap.talk_key(action)].into_iter(), label);
-        keys.splice(0..0, of_talk.into_iter().filter_map(hint));
-    }
-    let back = |command, label| key_hint(context.hints().names(command).take(1), label);
-    if lab.exercise().is_some_and(|lesson| !lesson.leads()) {
-        keys.splice(0..0, back(Command::OpenLab, "back to the lesson"));
-    }
-    Footer::new(context, keys, optional)
+    Footer::new(context, needed, optional)
 }
 
-/// Collects the controls shown with a run: the key hints, the fault target, the playback status and
-/// any notice or caption.
-pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
-    let card = context.presenter.and_then(|show| show.card(lab));
-    // A slide of an older talk has its number in the footer.
-    let counter = context.presenter.filter(|_| card.is_some()).map(Presenter::counter);
-    let taken = 2 + counter.as_ref().map_or(0, |it| it.len() + 3);
-    let mut keys = footer(context, lab).row(usize::from(context.size.0).saturating_sub(taken));
-    keys.extend(counter.map(|it| (it, String::new())));
-    let mut time = playback_status(lab);
-    if context.presenter.is_some() && card.is_none() {
-        time = format!("experiment   {time}");
+/// Lists the keys that come first: those of an open lesson or talk, and those that change the
+/// number in which two compared runs differ.
+fn leading_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
+    let mut hints = Vec::new();
+    // In free play, the learner has left an open lesson to experiment with its run.
+    let is_in_free_play = lab.exercise().is_some_and(|exercise| !exercise.leads());
+    if is_in_free_play {
+        hints.extend(command_hint(context, Command::OpenLab, "back to the lesson"));
     }
-    // What an exercise still lacks takes the place of the usual suggestion, which would lead away from it.
-    let homework = lab.homework.as_ref().filter(|_| lab.event.is_none());
-    let notice = context.toast.map(str::to_owned).or_else(|| homework?.shortfall(lab.session()));
-    Controls {
-        keymap: context.keymap,
-        aim: target(lab),
-        picture: lab.picture,
-        said: notice,
-        keys,
-        time,
-        card,
+    if context.presenter.is_some() {
+        for (action, label) in
+            [(TalkAction::Next, "next"), (TalkAction::Replay, "back to the talk")]
+        {
+            hints.extend(key_hint(iter::once(context.keymap.talk_key(action)), label));
+        }
     }
+    let compares_number = lab.compared_number().is_some();
+    if compares_number {
+        let keys = SMALLER_LARGER.iter().map(|command| context.hints().name(*command));
+        hints.extend(key_hint(keys, "smaller, larger"));
+    }
+    hints
+}
+
+/// Lists an incident's keys up to the one for its sources. The help has those that follow.
+fn main_incident_keys(context: &Context<'_>, offers: &[Offer]) -> Vec<KeyHint> {
+    let mut hints = Vec::new();
+    for offer in offers {
+        hints.extend(offer_hint(context, offer));
+        let shows_sources = offer.commands == [Action::Details.into()];
+        if shows_sources {
+            break;
+        }
+    }
+    hints
+}
+
+/// Lists the keys of a comparison that has paused to show its result.
+fn comparison_result_keys(context: &Context<'_>) -> Vec<KeyHint> {
+    let commands = [
+        (Action::Run.into(), "play both on"),
+        (Command::OtherRun, "keep the other"),
+        (Action::Compare.into(), "change"),
+        (Action::Why.into(), "why"),
+    ];
+    available_hints(context, &commands)
+}
+
+/// Lists those of the lab's keys that matter now. The help has the others.
+fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
+    let mut hints = available_hints(context, &relevant_commands(context, lab));
+
+    let can_inject = is_available(context, Action::Class('1').into());
+    if can_inject {
+        let (arrows, label) = target_key_hint(context.keymap, &fault_target(lab));
+        let target_hint = (arrows, context.theme.tell(label).into_owned());
+        // The keys that change a compared number come first, and leave no room for the target.
+        let compares_number = lab.compared_number().is_some();
+        let index = if compares_number { hints.len() } else { 0 };
+        hints.insert(index, target_hint);
+    }
+
+    // A talk's own keys take half of the row. Put the key that resumes a paused run first, so that
+    // it still fits.
+    if context.presenter.is_some() && !lab.running {
+        let run_key = context.hints().name(Action::Run);
+        hints.sort_by_key(|(key, _)| *key != run_key);
+    }
+    hints
+}
+
+/// Lists the commands that matter in the lab's current state, with their labels.
+fn relevant_commands(context: &Context<'_>, lab: &Lab) -> Vec<(Command, &'static str)> {
+    let mut commands = Vec::new();
+    if let Some(comparison) = lab.comparison() {
+        commands.push((Command::OtherRun, "keep the other"));
+        commands.push((Action::Compare.into(), "change"));
+        let has_diverged = comparison.twin.shared.parting.is_some();
+        if has_diverged {
+            commands.push((Command::OPEN, "go to divergence"));
+        }
+    } else if context.presenter.is_some() {
+        commands.push((Action::Compare.into(), "what if"));
+    }
+
+    if matches!(lab.picture, Picture::SpaceTime(_)) {
+        commands.push((Action::Picture.into(), "cluster"));
+    }
+    // The run is shown as one node, client or monitor observes it.
+    if lab.viewpoint().is_some() {
+        commands.push((Action::Observe.into(), "next point of view"));
+    }
+    let other_view = if lab.picture == Picture::ServiceLevels { "graph" } else { "service levels" };
+    commands.push((Action::ServiceLevels.into(), other_view));
+
+    // In an incident, the key for healing repairs the outage, unless something prevents that.
+    match lab.repair_offer() {
+        None => commands.push((Action::Heal.into(), "heal")),
+        Some(Ok(_)) => commands.push((Action::Heal.into(), "repair")),
+        Some(Err(_)) => {}
+    }
+    if lab.running {
+        commands.push((Action::Run.into(), "pause"));
+    } else {
+        commands.push((Action::Run.into(), "run"));
+        commands.push((Action::Next.into(), "step"));
+    }
+    commands.push((Action::Why.into(), "why"));
+    if lab.faults.is_empty() {
+        commands.push((Command::Manual, "manual"));
+    }
+    commands
+}
+
+/// Returns the hints of those labelled commands that work now and have a key.
+fn available_hints(context: &Context<'_>, commands: &[(Command, &str)]) -> Vec<KeyHint> {
+    commands
+        .iter()
+        .filter(|(command, _)| is_available(context, *command))
+        .filter_map(|(command, label)| command_hint(context, *command, label))
+        .collect()
+}
+
+fn is_available(context: &Context<'_>, command: Command) -> bool {
+    command.unavailable_reason(context).is_none()
+}
+
+/// Returns the hint for a command's first key, if it has one.
+fn command_hint(context: &Context<'_>, command: Command, label: &str) -> Option<KeyHint> {
+    key_hint(context.hints().names(command).take(1), label)
+}
+
+/// Returns the hint for an offer. More than two keys are abbreviated, as in `1-9`.
+fn offer_hint(context: &Context<'_>, offer: &Offer) -> Option<KeyHint> {
+    if offer.commands.len() > 2 {
+        return key_hint(iter::once(context.hints().hint(&offer.commands)), offer.label);
+    }
+    key_hint(offer.commands.iter().map(|command| context.hints().name(*command)), offer.label)
 }

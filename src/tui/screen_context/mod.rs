@@ -1,5 +1,9 @@
 //! What all screens share: read-only access to the application state, and the built-in lessons and
 //! scenarios that they can open.
+//!
+//! Each screen gets a `Context` when it draws or handles a key. `front` names the screen that the
+//! user sees, and `screen` has the trait that stacked screens implement. `footer` lays out the keys
+//! that `common_keys`, `key_hints` and the `*_offers` modules choose.
 
 pub mod builtin_content;
 pub(crate) mod common_keys;
@@ -31,19 +35,25 @@ pub(crate) fn with_run_view<T>(
     lab: &Lab,
     draw: impl FnOnce(RunView<'_>, &ViewOptions<'_>) -> T,
 ) -> T {
-    let active = lab.session().active_findings();
+    let active_findings = lab.session().active_findings();
     // If the user has rewound the run, hide the explanations of errors and failures that now lie in
     // the future.
-    let next = lab.session().next_record();
-    let known = |chain: &&Chain| chain.finding.event < next;
-    let chains: Vec<Chain> = lab.chains.iter().filter(known).cloned().collect();
+    let now = lab.session().next_record();
+    let chains: Vec<Chain> =
+        lab.chains.iter().filter(|chain| chain.finding.event < now).cloned().collect();
     let run = RunView {
         session: lab.session(),
         scene: &lab.scene,
-        standing: &active,
+        standing: &active_findings,
         faults: &lab.faults,
         chains: &chains,
     };
+
+    // Tell the views if a lesson's question is open, so that they do not give away its answer. The
+    // exception is a probe: an experiment whose outcome the learner may see before answering.
+    let is_asking_question = lab
+        .exercise()
+        .is_some_and(|exercise| exercise.asks_question() && !exercise.tutor().shows_probe());
     let options = ViewOptions {
         theme: context.theme,
         focus: lab.focus,
@@ -53,7 +63,7 @@ pub(crate) fn with_run_view<T>(
         reduced_motion: context.options.reduced_motion,
         glow: lab.glow(),
         pace: PlaybackState { running: lab.running, speed: lab.pace.words() },
-        asks: lab.exercise().is_some_and(|it| it.asks_question() && !it.tutor().shows_probe()),
+        asks: is_asking_question,
     };
     draw(run, &options)
 }
@@ -67,9 +77,10 @@ pub enum OpenScreen {
     Lab,
 }
 
-/// The user's saved results on call and in design.
+/// The user's saved results in on-call cases and design briefs.
 #[derive(Debug, Default)]
 pub(crate) struct Practice {
+    /// The number of cases that have been played.
     pub cases: usize,
     /// The names of the briefs that are passed.
     pub briefs: Vec<&'static str>,
@@ -77,12 +88,13 @@ pub(crate) struct Practice {
 
 /// An entry of the home screen, as the search shows it.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
-    /// The index of its entry.
+pub(crate) struct SearchEntry {
+    /// Its index among the home screen's entries.
     pub index: usize,
+    /// What sort of entry it is, such as `outage` or `talk`.
     pub kind: &'static str,
     pub name: String,
-    pub about: String,
+    pub description: String,
 }
 
 /// The parts of the application that a screen may read.
@@ -91,16 +103,19 @@ pub(crate) struct Context<'a> {
     pub open_screen: OpenScreen,
     /// The open run. It stays open while the home screen is shown.
     pub lab: Option<&'a Lab>,
+    /// The screen that the user sees.
     pub front: Front<'a>,
-    /// The name of the screen behind the open run. Without a run, the home screen resumes that.
-    pub stacked: Option<&'a str>,
-    /// The home screen's entries for the search, once that has listed them.
-    pub places: Option<&'a [Place]>,
+    /// The name of the screen behind the open run. If no run is open, the home screen offers to
+    /// resume that screen.
+    pub stacked_screen_name: Option<&'a str>,
+    /// The home screen's entries as search results, once the search has listed them.
+    pub search_entries: Option<&'a [SearchEntry]>,
     /// Whether the search can recall a setting.
     pub has_earlier_settings: bool,
     /// Whether the home screen shows one of its lists.
     pub is_in_home_list: bool,
     pub practice: &'a Practice,
+    /// The user's progress in the 30-minute introduction to the course.
     pub short_path: builtin_content::LessonStatus,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
@@ -118,13 +133,15 @@ pub(crate) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// Returns whether the user's own actions in the open run can become slides.
+    /// Returns whether the user's own actions in the open run can become slides. That needs at
+    /// least one command that is a sentence of a script.
     pub(crate) fn can_present_run(&self) -> bool {
-        let has_lines =
-            |lab: &Lab| lab.session().commands().iter().any(|it| it.1.sentence().is_some());
-        self.presenter.is_none() && self.lab.is_some_and(has_lines)
+        let Some(lab) = self.lab else { return false };
+        self.presenter.is_none()
+            && lab.session().commands().iter().any(|(_, command)| command.sentence().is_some())
     }
 
+    /// Returns the names of the keys on the screen in front.
     pub fn hints(&self) -> Hints<'a> {
         self.keymap.hints(self.front.scope())
     }

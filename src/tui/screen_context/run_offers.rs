@@ -1,11 +1,18 @@
-//! The keys of the screens that show a run: the lab, an incident and the explanation.
+//! Lists the keys of three screens that show a run: the lab's detail panes, an incident (the replay
+//! of a real outage), and the explanation of a failure.
+//!
+//! Each `Offer` is a key's commands, its label in the footer, and its description in the help.
+//!
+//! An incident plays as a *story* in steps. Its *baseline* is the unchanged simulation, and a
+//! *what-if* is a change to compare with that. Another *account* is a second source's
+//! classification of the same outage.
 
 use super::screen::Offer;
 use crate::tui::incident;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{CLASSES, Command, MILESTONES, PAGES, UP_DOWN};
+use crate::tui::input::command::{CLASSES, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
-use crate::tui::lab::incident_player::Page;
+use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 
 /// Lists the keys of the detail panes, most useful first.
 pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {
@@ -23,70 +30,85 @@ pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {
 /// Lists the keys of an incident's open page, most useful first.
 pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
     let Some(player) = lab.incident.shown() else { return Vec::new() };
-    let arrows = |label, says| Offer::new(&UP_DOWN, label, says);
-    let one = |action: Action, label, says| Offer::new(&[action.into()], label, says);
     match player.page {
         Page::WhatIfs => vec![
-            arrows("choose", "Chooses a what-if."),
-            one(Action::Run, "combine", "Ticks the what-if, to combine it with others."),
-            one(Action::Open, "compare", "Runs it beside the baseline, the unchanged simulation."),
+            Offer::new(&UP_DOWN, "choose", "Chooses a what-if."),
+            offer(Action::Run, "combine", "Ticks the what-if, to combine it with others."),
+            offer(
+                Action::Open,
+                "compare",
+                "Runs it beside the baseline, the unchanged simulation.",
+            ),
         ],
         Page::Explanation => vec![
-            arrows("other step", "Explains another step."),
+            Offer::new(&UP_DOWN, "other step", "Explains another step."),
             Offer::new(&PAGES, "scroll", "Scrolls the page."),
         ],
-        Page::ExternalAccount | Page::Sources => vec![arrows("scroll", "Scrolls the page.")],
-        Page::Cascade | Page::Chart | Page::Summary => {
-            let progress = incident::progress(player, lab);
-            let compare = one(Action::Compare, "what if", "Compares the outage with a what-if.");
-            let retold = one(
-                Action::Observe,
-                "compare classes",
-                "Compares the classes with those of another account.",
-            );
-            let mut retold = player.incident.retold_by.as_ref().map(|_| retold);
-            let goes_on = lab.is_telling_story() && player.page != Page::Summary;
-            let heal = match lab.repair_offer() {
-                _ if progress.is_over => None,
-                Some(Ok(_)) => {
-                    Some(one(Action::Heal, "repair", "Repairs the outage at this moment."))
-                }
-                None if lab.has_fault() => {
-                    Some(one(Action::Heal, "heal", "Heals the latest fault."))
-                }
-                Some(Err(_)) | None => None,
-            };
-            let takes_faults = !progress.is_over && player.compared_what_ifs.is_empty();
-            let offers = [
-                goes_on.then(|| one(Action::Open, "next", "Goes on with the story.")),
-                (!progress.is_over).then(|| {
-                    one(Action::Run, if lab.running { "pause" } else { "run" }, "Runs or pauses.")
-                }),
-                retold.take_if(|_| progress.is_over && player.is_baseline(lab.session())),
-                heal,
-                takes_faults
-                    .then(|| Offer::new(&CLASSES, "fault", "Injects a fault of that class.")),
-                (!player.incident.what_ifs.is_empty()).then_some(compare),
-                progress
-                    .has_told_a_step
-                    .then(|| one(Action::Why, "why", "Explains the selected step.")),
-                Some(one(Action::Details, "sources", "Lists the sources, and what is assumed.")),
-                Some(Offer::new(&MILESTONES, "step", "Goes to the previous or next step.")),
-                progress
-                    .has_told_a_step
-                    .then(|| arrows("all steps", "Lists the steps so far, and selects one.")),
-                retold,
-                Some(one(Action::GoTo, "go to", "Goes to a time of the day.")),
-                Some(one(Action::Picture, "chart", "Enlarges the chart.")),
-                Some(one(
-                    Action::NextPane,
-                    "target",
-                    "Chooses a service for the faults on 1 to 9.",
-                )),
-            ];
-            offers.into_iter().flatten().collect()
+        Page::ExternalAccount | Page::Sources => {
+            vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")]
+        }
+        Page::Cascade | Page::Chart | Page::Summary => of_incident_playback(lab, player),
+    }
+}
+
+/// Lists the keys of the pages that show the outage as it plays.
+fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
+    let progress = incident::progress(player, lab);
+    // Once the baseline has ended, list the key for the other account earlier, so that the footer
+    // shows it. Of the keys after "sources", the footer shows at most "step".
+    let has_other_account = player.incident.retold_by.is_some();
+    let is_account_prominent =
+        has_other_account && progress.is_over && player.is_baseline(lab.session());
+
+    let mut offers = Vec::new();
+    if lab.is_telling_story() && player.page != Page::Summary {
+        offers.push(offer(Action::Open, "next", "Goes on with the story."));
+    }
+    if !progress.is_over {
+        let label = if lab.running { "pause" } else { "run" };
+        offers.push(offer(Action::Run, label, "Runs or pauses."));
+        offers.extend(repair_or_heal(lab));
+        if player.compared_what_ifs.is_empty() {
+            offers.push(Offer::new(&CLASSES, "fault", "Injects a fault of that class."));
         }
     }
+    if is_account_prominent {
+        offers.push(compare_accounts());
+    }
+    if !player.incident.what_ifs.is_empty() {
+        offers.push(offer(Action::Compare, "what if", "Compares the outage with a what-if."));
+    }
+    if progress.has_told_a_step {
+        offers.push(offer(Action::Why, "why", "Explains the selected step."));
+    }
+    offers.push(offer(Action::Details, "sources", "Lists the sources, and what is assumed."));
+
+    offers.push(Offer::new(&MILESTONES, "step", "Goes to the previous or next step."));
+    if progress.has_told_a_step {
+        offers.push(Offer::new(&UP_DOWN, "all steps", "Lists the steps so far, and selects one."));
+    }
+    if has_other_account && !is_account_prominent {
+        offers.push(compare_accounts());
+    }
+    offers.extend([
+        offer(Action::GoTo, "go to", "Goes to a time of the day."),
+        offer(Action::Picture, "chart", "Enlarges the chart."),
+        offer(Action::NextPane, "target", "Chooses a service for the faults on 1 to 9."),
+    ]);
+    offers
+}
+
+/// Offers the key that repairs the outage or heals a fault, if either is possible now.
+fn repair_or_heal(lab: &Lab) -> Option<Offer> {
+    match lab.repair_offer() {
+        Some(Ok(_)) => Some(offer(Action::Heal, "repair", "Repairs the outage at this moment.")),
+        None if lab.has_fault() => Some(offer(Action::Heal, "heal", "Heals the latest fault.")),
+        Some(Err(_)) | None => None,
+    }
+}
+
+fn compare_accounts() -> Offer {
+    offer(Action::Observe, "compare classes", "Compares the classes with those of another account.")
 }
 
 /// The words that say where an incident's values come from.
@@ -97,30 +119,31 @@ pub(crate) const INCIDENT_TERMS: [(&str, &str); 4] = [
     ("simulated", "A result of the run: every value that has no other mark."),
 ];
 
+/// Lists the keys of the explanation, most useful first.
 pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
-    match (lab.selected_sentence(), lab.why.cursor.shows_details) {
-        (None, _) => Vec::new(),
-        (_, true) => vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")],
-        (_, false) => {
-            let open = Offer::new(&[Command::OPEN], "go there", "Shows the run at that moment.");
-            let page = Offer::new(
-                &[Action::NextPane.into()],
-                "next page",
-                "Goes from the steps to their causes, and to the run's other failures.",
-            );
-            let next = Offer::new(&[Command::OPEN], "next", "Finishes the task.");
-            let offers = [
-                lab.has_reached_goal().then_some(next),
-                Some(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence.")),
-                (lab.why.questions.count() > 1).then_some(page),
-                (!lab.is_in_exercise()).then_some(open),
-                Some(Offer::new(
-                    &[Action::Details.into()],
-                    "details",
-                    "Shows the counts and times.",
-                )),
-            ];
-            offers.into_iter().flatten().collect()
-        }
+    if lab.selected_sentence().is_none() {
+        return Vec::new();
     }
+    if lab.why.cursor.shows_details {
+        return vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")];
+    }
+
+    let mut offers = Vec::new();
+    if lab.has_reached_goal() {
+        offers.push(offer(Action::Open, "next", "Finishes the task."));
+    }
+    offers.push(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence."));
+    if lab.why.questions.count() > 1 {
+        let description = "Goes from the steps to their causes, and to the run's other failures.";
+        offers.push(offer(Action::NextPane, "next page", description));
+    }
+    if !lab.is_in_exercise() {
+        offers.push(offer(Action::Open, "go there", "Shows the run at that moment."));
+    }
+    offers.push(offer(Action::Details, "details", "Shows the counts and times."));
+    offers
+}
+
+fn offer(action: Action, label: &'static str, description: &'static str) -> Offer {
+    Offer::new(&[action.into()], label, description)
 }

@@ -1,4 +1,7 @@
-//! What the application needs from a screen on its stack, and what a screen can ask of it.
+//! The `Screen` trait, which lessons, on-call cases, design briefs and menus implement.
+//!
+//! The application keeps these screens on a stack. A screen changes only its own state, and returns
+//! `Request`s for anything else.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -23,15 +26,15 @@ pub(crate) struct Offer {
     /// The label in a footer or on a button.
     pub label: &'static str,
     /// The description in the help and the palette.
-    pub says: &'static str,
+    pub description: &'static str,
 }
 
 impl Offer {
-    pub fn new(commands: &[Command], label: &'static str, says: &'static str) -> Offer {
-        Offer { commands: commands.to_vec(), label, says }
+    pub fn new(commands: &[Command], label: &'static str, description: &'static str) -> Offer {
+        Offer { commands: commands.to_vec(), label, description }
     }
 
-    /// Offers a command that does what its definition says.
+    /// Offers a command with the description from its definition.
     pub fn of(command: impl Into<Command>, label: &'static str) -> Offer {
         let command = command.into();
         Offer::new(&[command], label, command.definition().says)
@@ -74,7 +77,7 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
     /// Carries out a command. Returns `None` if it means nothing here.
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>>;
 
-    /// Handles a click on one of the `rows` that `draw` has recorded, or beside them.
+    /// Handles a click on one of the rows that `draw` has recorded in `Drawn`, or beside them.
     fn click(&mut self, _row: Option<usize>, _context: &Context<'_>) -> Vec<Request> {
         Vec::new()
     }
@@ -82,6 +85,7 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
     /// Handles the mouse wheel.
     fn scroll_by(&mut self, _rows: isize, _context: &Context<'_>) {}
 
+    /// Returns whether `work` has something to compute.
     fn is_busy(&self) -> bool {
         false
     }
@@ -91,10 +95,11 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
         false
     }
 
-    /// Moves on by `real_us` microseconds of wall-clock time.
+    /// Advances the animation by `real_us` microseconds of wall-clock time.
     fn play(&mut self, _real_us: u64, _: &Context<'_>) {}
 
-    /// Computes until `out_of_time` says that the frame is due. The web build has no threads.
+    /// Computes until `out_of_time` says that the frame is due. Work is done in such steps because
+    /// the web build has no threads.
     fn work(&mut self, _: &Context<'_>, _out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
         Vec::new()
     }
@@ -104,13 +109,14 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
     -> usize;
 
     /// Returns the screen's main statement, for screen readers.
-    fn aloud(&self) -> String;
+    fn screen_reader_text(&self) -> String;
 
     /// Returns the first visible row after scrolling by `rows` from the row `first`.
     fn scrolled(&self, first: usize, rows: isize, context: &Context<'_>) -> usize
     where
         Self: Sized,
     {
+        // Draw into a scratch buffer to learn how many rows are hidden, which limits the scrolling.
         let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
         let context = Context { toast: None, front: Front::Screen(self), ..*context };
         let hidden = self.draw(&context, buf.area, &mut buf, &mut Drawn::default());
@@ -118,36 +124,40 @@ pub(crate) trait Screen: Commands + Any + Debug + Send + Sync {
     }
 }
 
+/// What a screen asks the application to do.
 #[derive(Debug)]
 pub(crate) enum Request {
-    Say(String),
+    /// Show a message to the user.
+    Notify(String),
     /// Open a run or a lesson, from which Esc returns to this screen.
     Open(Start),
-    /// Replace the open run, after a question if it is not saved.
+    /// Replace the open run. If that is not saved, the user is asked to confirm.
     Run(Box<Lab>),
-    /// Like `Run`, when the screen has already asked what becomes of the user's work.
+    /// Like `Run`, but without confirmation, because the screen has already asked.
     RunAsAgreed(Box<Lab>),
     /// Open the glossary at the terms that this text uses.
     Glossary(String),
     /// Go to the home screen, which offers to resume this one.
     Home,
+    /// Close this screen.
     Close,
     /// Answer the current step of the open lesson, and go on to its next.
     Answer(Answer),
-    /// Says that progress has changed, so that the home screen lists it anew.
+    /// Rebuild the home screen's entries, because the user's progress has changed.
     Saved,
-    /// Opens the case or the brief that goes with this lesson.
+    /// Open the case or the brief that goes with this lesson.
     Practise(String),
-    /// Goes to the home screen's list of on-call cases and design briefs.
+    /// Go to the home screen's list of on-call cases and design briefs.
     PracticeList,
-    /// Goes on along the 30-minute path.
+    /// Go to this stop of the 30-minute introduction to the course.
     Path(Stop),
-    /// Begins or resumes an attempt at the exam.
+    /// Begin or resume an attempt at the exam.
     SitExam,
-    /// Starts a cluster, and injects the failure class with this digit.
+    /// Start a cluster, and inject the failure class with this digit.
     Inject(char),
 }
 
+/// Returns a request to show a message to the user.
 pub(crate) fn say(text: impl Into<String>) -> Vec<Request> {
-    vec![Request::Say(text.into())]
+    vec![Request::Notify(text.into())]
 }

@@ -86,10 +86,16 @@ pub struct HomeEntry {
     /// The name by which the lesson, scenario or saved replay is opened.
     pub name: String,
     /// For a scenario, its protocol. For a lesson, the field holds the progress status instead
-    /// (`done`, `started` or `next`). Empty otherwise.
+    /// (`done`, `started`, `failed` or `next`). Empty otherwise.
     pub protocol: &'static str,
     /// A one-line description of the entry, shown on the home screen and in the palette.
     pub line: String,
+}
+
+impl HomeEntry {
+    pub(crate) fn is_lesson(&self) -> bool {
+        self.room == EntryKind::Lesson
+    }
 }
 
 /// The contents of a user's lesson file.
@@ -191,16 +197,23 @@ pub fn first_run() -> Scenario {
 }
 
 impl Options {
-    /// Reads the progress of a lesson, and leaves it to `progress` to report a damaged file.
+    /// Reads the progress of a lesson. Unlike `progress`, this ignores a damaged file.
     pub(crate) fn saved(&self, lesson: &str) -> LessonProgress {
-        (self.kept)(lesson).unwrap_or_default()
+        self.load_progress(lesson).unwrap_or_default()
     }
 
     /// Reads the progress of a lesson. Also returns a message if a progress file could not be read.
     pub(crate) fn progress(&self, lesson: &str) -> (LessonProgress, Option<String>) {
-        // No lesson has an empty name, so this fails even if another file has the lesson's progress.
-        let damage = (self.kept)("").err();
-        let saved = (self.kept)(lesson);
-        (saved.clone().unwrap_or_default(), damage.or(saved.err()))
+        // Loading a lesson can succeed although another progress file is damaged. To detect that,
+        // also load the empty name, which no file has progress for.
+        let file_error = self.load_progress("").err();
+        match self.load_progress(lesson) {
+            Ok(progress) => (progress, file_error),
+            Err(error) => (LessonProgress::default(), file_error.or(Some(error))),
+        }
+    }
+
+    fn load_progress(&self, lesson: &str) -> Result<LessonProgress, String> {
+        (self.kept)(lesson)
     }
 }

@@ -1,4 +1,10 @@
 //! A table that compares the outcomes of several runs, one row each.
+//!
+//! Each row starts with the run's label. `Columns` chooses the other columns, such as `LEADER` and
+//! `OUTCOME`.
+//!
+//! Some cells quote the run's *headline*, the status at the top of the lab's overview. It has a
+//! status `word` such as `NO LEADER`, a style (`ink`) and two sentences (`says`).
 
 use crate::english;
 use crate::incidents;
@@ -14,6 +20,9 @@ use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::event_glyphs::{format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
+
+/// A text and its style.
+type Cell = (StyleRole, String);
 
 /// Which columns the comparison table has. The choice depends on the kind of scenario, and must
 /// suit every run in the table.
@@ -59,14 +68,17 @@ pub(crate) fn table(runs: &[(String, Session)]) -> Vec<Row> {
 
 fn row(name: &str, session: &Session, columns: Columns) -> Row {
     let name = (StyleRole::Title, name.to_owned());
-    let (scene, faults, active) = (session.scene(), session.faults(), session.active_findings());
-    let run = RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &[] };
+    let scene = session.scene();
+    let faults = session.faults();
+    let findings = session.active_findings();
+    let run = RunView { session, scene: &scene, standing: &findings, faults: &faults, chains: &[] };
     let summary = RunSummary::read(&run);
     let headline = Headline::read(&summary);
     let status = (headline.ink, headline.word);
+
     match columns {
-        Columns::Incident => [name].into_iter().chain(incident_cells(session)).collect(),
-        Columns::ServiceGraph => [name, status].into_iter().chain(request_cells(session)).collect(),
+        Columns::Incident => [vec![name], incident_cells(session)].concat(),
+        Columns::ServiceGraph => vec![name, status, failed_cell(session), slowest_cell(session)],
         Columns::WithLeader => vec![name, leader_cell(&summary), outcome_cell(&summary)],
         // Without clients there are no responses to describe, so show the first sentence of the
         // run's headline as the outcome.
@@ -84,75 +96,94 @@ fn incident_cells(session: &Session) -> Row {
     let Some((summary, incident)) = Incident::of(scenario).zip(incidents::of(scenario)) else {
         return Vec::new();
     };
-    let day = IncidentRun::from_session(incident, session);
-    let headline = day.case(&incident.headlines).map(|case| day.fill_template(&case.says));
+    let run = IncidentRun::from_session(incident, session);
+    // Take the first of the incident's headlines whose condition holds now, and fill in its values.
+    let headline = run.case(&incident.headlines).map(|case| run.fill_template(&case.says));
     let time = format!("{} UTC", summary.clock(session.clock()));
     vec![(StyleRole::Accent, time), (StyleRole::Text, headline.unwrap_or_default())]
 }
 
-/// Returns the number of failed requests and the highest latency of a successful one, both since
-/// the start of the run.
-fn request_cells(session: &Session) -> [(StyleRole, String); 2] {
-    let (requests, next) = (session.requests(), session.next_record());
-    let counts = requests.counts(Instant::ZERO, next);
+/// Shows how many requests have failed since the start of the run.
+fn failed_cell(session: &Session) -> Cell {
+    let counts = session.requests().counts(Instant::ZERO, session.next_record());
     let failed = counts.failed();
     let style = if failed == 0 { StyleRole::Healthy } else { StyleRole::Failure };
-    let share = format!("{} of {}", english::thousands(failed), english::thousands(counts.total()));
-    let succeeded = requests.newest(next).filter(|it| !it.status.is_failed());
-    let slowest = succeeded.map(|request| request.latency).max();
-    [(style, share), (StyleRole::Text, slowest.map_or_else(|| "none".to_owned(), span))]
+    (style, format!("{} of {}", english::thousands(failed), english::thousands(counts.total())))
 }
 
-fn leader_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
-    match (&summary.fault, summary.leads) {
-        (Some(broken), Some((at, who))) => {
-            (StyleRole::Leader, format!("{who}, elected after {}", span(at.since(broken.at))))
-        }
-        _ => match summary.rightful() {
-            Some(leader) => (StyleRole::Text, format!("still {}", leader.address)),
-            None => (StyleRole::Failure, "no leader".to_owned()),
-        },
+/// Shows the highest latency of a successful request since the start of the run.
+fn slowest_cell(session: &Session) -> Cell {
+    let requests = session.requests().newest(session.next_record());
+    let succeeded = requests.filter(|request| !request.status.is_failed());
+    let slowest = succeeded.map(|request| request.latency).max();
+    (StyleRole::Text, slowest.map_or_else(|| "none".to_owned(), span))
+}
+
+/// Shows the first leader that was elected after the fault, or else the current leader, if any.
+fn leader_cell(summary: &RunSummary<'_>) -> Cell {
+    if let Some(fault) = &summary.fault
+        && let Some((elected_at, new_leader)) = summary.leads
+    {
+        let failover = span(elected_at.since(fault.at));
+        return (StyleRole::Leader, format!("{new_leader}, elected after {failover}"));
+    }
+    match summary.rightful() {
+        Some(leader) => (StyleRole::Text, format!("still {}", leader.address)),
+        None => (StyleRole::Failure, "no leader".to_owned()),
     }
 }
 
-fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
-    let calls = &summary.calls;
-    let (run, counts) = (&summary.assessment, summary.assessment.current.requests.counts);
-    if matches!(run.state, State::Unsafe(_)) || run.flow.is_some() && summary.broken.is_some() {
+/// Shows the worst thing that happened: a violation, another failure, or slow or failed requests.
+fn outcome_cell(summary: &RunSummary<'_>) -> Cell {
+    let assessment = &summary.assessment;
+    let is_unsafe = matches!(assessment.state, State::Unsafe(_));
+    // `flow` is set for a service graph, and `broken` is a violation that clients can see.
+    let has_service_violation = assessment.flow.is_some() && summary.broken.is_some();
+    if is_unsafe || has_service_violation {
         // Describe the violation with one sentence of the run's two-sentence headline, normally the
         // first. If a Byzantine node equivocated, use the second: the first then only
         // reports the conflicting values, which a protocol may tolerate.
-        let sentence = usize::from(summary.equivocation().is_some());
-        return (StyleRole::Failure, Headline::read(summary).says[sentence].clone());
+        let [first, second] = Headline::read(summary).says;
+        let sentence = if summary.equivocation().is_some() { second } else { first };
+        return (StyleRole::Failure, sentence);
     }
+
     // A service graph (`flow`) has no per-request latency bound to check. Report the effect on
     // clients instead, which is the second sentence of the run's headline.
     if summary.flow.is_some() {
-        let Headline { ink, says: [_, effect], .. } = Headline::read(summary);
-        return (ink, effect);
+        let Headline { ink: style, says: [_, effect], .. } = Headline::read(summary);
+        return (style, effect);
     }
-    if let Some(failure) = run.failure().filter(|failure| failure.finding().is_some()) {
-        let details = text::failure(run, failure, &run.current.requests).details;
+
+    if let Some(failure) = assessment.failure().filter(|failure| failure.finding().is_some()) {
+        let details = text::failure(assessment, failure, &assessment.current.requests).details;
         return (StyleRole::Failure, details.into_iter().next().unwrap_or_default());
     }
-    match (calls.waiting, counts.failed(), calls.late) {
-        (Some((_, waited)), ..) if waited > calls.promised => (
-            StyleRole::Failure,
-            format!("no response after {}", format_over_bound(waited, calls.promised)),
-        ),
-        (_, 0, 0) => (StyleRole::Healthy, "all responses within the SLO".to_owned()),
-        (_, 0, late) => {
-            let slowest = format_over_bound(calls.slowest, calls.promised);
-            (StyleRole::Text, format!("{}, up to {slowest}", english::count(late, "slow request")))
-        }
-        (_, failed, _) => (
-            StyleRole::Failure,
-            format!(
-                "{} of {} {}",
-                english::thousands(failed),
-                english::count(calls.ended, "request"),
-                text::fate(counts)
-            ),
-        ),
+    responses_cell(summary)
+}
+
+/// Shows whether requests are overdue, have failed or were slow.
+fn responses_cell(summary: &RunSummary<'_>) -> Cell {
+    let requests = &summary.calls;
+    let latency_bound = requests.promised;
+    if let Some((_, waited)) = requests.waiting
+        && waited > latency_bound
+    {
+        let waited = format_over_bound(waited, latency_bound);
+        return (StyleRole::Failure, format!("no response after {waited}"));
     }
+
+    let counts = summary.assessment.current.requests.counts;
+    if counts.failed() > 0 {
+        let failed = english::thousands(counts.failed());
+        let total = english::count(requests.ended, "request");
+        let how_they_failed = text::failure_word(counts);
+        return (StyleRole::Failure, format!("{failed} of {total} {how_they_failed}"));
+    }
+    if requests.late > 0 {
+        let slow_requests = english::count(requests.late, "slow request");
+        let slowest = format_over_bound(requests.slowest, latency_bound);
+        return (StyleRole::Text, format!("{slow_requests}, up to {slowest}"));
+    }
+    (StyleRole::Healthy, "all responses within the SLO".to_owned())
 }

@@ -1,14 +1,22 @@
 //! Presents a talk: navigation between its steps (beats), and the text that the audience sees.
 //!
+//! A *stop* is a position at which the talk pauses: the title slide (`Phase::Opens`), the question
+//! at the start of a step (`Begins`) or the end of a step (`Stands`). A talk of slides has a
+//! `Deck`, which supplies its pictures. Any other talk shows the lab's overview, with a `Card` as
+//! its caption.
+//!
 //! The speaker can leave the script to try out questions from the audience. Moving through the talk
 //! discards such an experiment.
 //!
 //! Every talk follows the same rules: the first slide gives the topic and defines its terms, a
 //! question appears above a diagram without a headline, and the start of a new run is announced.
 //!
-//! Advancing a run to a step is implemented in `talks`.
+//! `go_to` moves to a stop and sets up the `Lab` that shows it. `card` and `hints` then supply the
+//! caption and the key hints. Advancing a run to a step is implemented in `talks`.
 
 use std::collections::BTreeMap;
+
+use itertools::Itertools;
 
 use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
@@ -16,12 +24,13 @@ use super::variant_runs::VariantRuns;
 pub use crate::compat::types::tui_talk_presenter::*;
 use crate::incidents::TRIP_US;
 use crate::incidents::builtin_summaries::Incident;
-use crate::lab::{Fault, FaultStatus, Origin, Session};
+use crate::lab::{FaultStatus, Origin, Session};
 use crate::lessons::course::format::Member;
-use crate::sim::ProcessState;
 use crate::sim::collections::SmallMap;
-use crate::talks::deck::{Deck, Shown};
-use crate::talks::{Phase, SavedTalk, Talk, TalkPosition, View, Votes};
+use crate::sim::{Address, ProcessState};
+use crate::talks::deck::{Deck, RenderedSlide};
+use crate::talks::format::Homework;
+use crate::talks::{Phase, Run, SavedTalk, Talk, TalkPosition, TalkStep, View, Votes};
 use crate::tui::cast::motion;
 use crate::tui::input::action::TalkAction;
 use crate::tui::input::keymap::Keymap;
@@ -33,22 +42,27 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Definitions of fault, error and failure for the title slide. These terms appear below each
 /// diagram of a talk.
-const CHAIN_DEFINITIONS: [(&str, &str); 3] = [
-    ("FAULT", "the cause: a defect or event, such as a crash or a partition"),
-    ("ERROR", "the incorrect internal state that results, which may go unnoticed"),
-    ("FAILURE", "the effect on clients: a late response, a wrong one, or none"),
+const CHAIN_DEFINITIONS: [(StyleRole, &str, &str); 3] = [
+    (StyleRole::Active, "FAULT", "the cause: a defect or event, such as a crash or a partition"),
+    (
+        StyleRole::Error,
+        "ERROR",
+        "the incorrect internal state that results, which may go unnoticed",
+    ),
+    (StyleRole::Failure, "FAILURE", "the effect on clients: a late response, a wrong one, or none"),
 ];
 
 /// The states of the run are kept for this many steps before and after the current one. That covers
 /// a talk file, but a script or a saved run can have thousands of steps.
 const CACHED_STEPS: usize = 60;
 
+/// What the screen shows at the current stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TalkMode {
     Slide,
     /// The votes on the current question fill the screen.
     Votes,
-    /// The speaker has left the slide for its run, even if that has not changed yet.
+    /// The speaker has opened the slide's run in the lab, whether or not they have changed it yet.
     Experiment,
 }
 
@@ -68,13 +82,15 @@ pub struct Presenter {
     session_cache: SmallMap<TalkPosition, Session>,
     /// Rows of the table that compares several runs in the talk's current step.
     comparison_rows: Vec<Row>,
+    /// The alternative runs that a step shows beside its main run.
     variants: VariantRuns,
+    /// The slides, if this is a talk of slides.
     pub(crate) deck: Option<Deck>,
     /// The deck's slide at `stop`.
-    pub(crate) slide: Option<Shown>,
+    pub(crate) slide: Option<RenderedSlide>,
     /// The index of the slide's run that the speaker has opened in the lab.
     pub(crate) opened_run: usize,
-    /// For how long the slide's motion has played, or `None` once it is over.
+    /// For how long the slide's animation has played, or `None` once it is over.
     pub(crate) played_us: Option<u64>,
 }
 
@@ -82,8 +98,6 @@ impl Presenter {
     /// Creates a presenter at the start of the talk.
     pub fn new(name: String, talk: Talk) -> Presenter {
         let stop = talk.stops().next().unwrap_or(TalkPosition::stands(0));
-        let (votes, session_cache, comparison_rows) =
-            (BTreeMap::new(), SmallMap::new(), Vec::new());
         Presenter {
             deck: talk.deck(),
             slide: None,
@@ -94,17 +108,26 @@ impl Presenter {
             stop,
             is_blank: false,
             mode: TalkMode::Slide,
-            votes,
-            session_cache,
-            comparison_rows,
+            votes: BTreeMap::new(),
+            session_cache: SmallMap::new(),
+            comparison_rows: Vec::new(),
             variants: VariantRuns::default(),
         }
     }
 
+    fn step(&self) -> &TalkStep {
+        &self.talk.beats[self.stop.beat]
+    }
+
+    /// Returns the run that the current step shows.
+    fn run(&self) -> Option<&Run> {
+        self.talk.run(&self.step().run)
+    }
+
     /// Restores the saved position and votes.
-    pub fn resume(&mut self, kept: &SavedTalk) {
-        self.stop = kept.stop(&self.talk).unwrap_or(self.stop);
-        self.votes.clone_from(&kept.votes);
+    pub fn resume(&mut self, saved: &SavedTalk) {
+        self.stop = saved.stop(&self.talk).unwrap_or(self.stop);
+        self.votes.clone_from(&saved.votes);
         // Discard saved votes for questions that have since been removed, or have gained or lost an
         // answer.
         self.votes.retain(|name, votes| {
@@ -118,7 +141,7 @@ impl Presenter {
     pub fn kept(&self) -> SavedTalk {
         SavedTalk {
             talk: self.name.clone(),
-            beat: self.talk.beats[self.stop.beat].name.clone(),
+            beat: self.step().name.clone(),
             stands: self.stop.phase == Phase::Stands,
             opens: self.stop.phase == Phase::Opens,
             votes: self.votes.clone(),
@@ -128,32 +151,27 @@ impl Presenter {
 
     /// Returns the state of the scripted run at a position in the talk. The result is cached.
     pub fn run_at(&mut self, stop: TalkPosition) -> Session {
-        if let Some(known) = self.session_cache.get(&stop) {
-            return known.clone();
+        if let Some(cached) = self.session_cache.get(&stop) {
+            return cached.clone();
         }
-        let steps = &self.talk.beats;
-        let same_run = |before: &TalkPosition| steps[before.beat].run == steps[stop.beat].run;
-        let before = self.session_cache.range(..stop).filter(|(before, _)| same_run(before)).last();
         let session = match &mut self.deck {
             Some(deck) => deck.show(stop).session,
-            None => self.talk.reach(stop, before.map(|(_, session)| session.clone())),
+            None => self.talk.reach(stop, self.latest_cached_before(stop).cloned()),
         };
-        self.session_cache.retain(|known, _| known.beat.abs_diff(stop.beat) <= CACHED_STEPS);
+        self.session_cache.retain(|cached, _| cached.beat.abs_diff(stop.beat) <= CACHED_STEPS);
         self.session_cache.insert(stop, session.clone());
         session
     }
 
-    /// Simulates the runs that the talk's step at `stop` compares, and stores the table of their
-    /// outcomes.
-    fn compare(&mut self, stop: TalkPosition) {
+    /// Returns the latest cached state of the same run, from which a simulation can continue.
+    fn latest_cached_before(&self, stop: TalkPosition) -> Option<&Session> {
         let steps = &self.talk.beats;
-        let place = |name: &str| steps.iter().position(|step| step.name == name);
-        let named = steps[stop.beat].compares.iter();
-        let named = named.filter_map(|(step, name)| Some((place(step)?, name.clone())));
-        let named: Vec<(usize, String)> = named.collect();
-        let run = |(step, name): (usize, String)| (name, self.run_at(TalkPosition::stands(step)));
-        let runs: Vec<(String, Session)> = named.into_iter().map(run).collect();
-        self.comparison_rows = table(&runs);
+        let (_, session) = self
+            .session_cache
+            .range(..stop)
+            .filter(|(earlier, _)| steps[earlier.beat].run == steps[stop.beat].run)
+            .last()?;
+        Some(session)
     }
 
     /// Moves the talk to the position `stop`, and returns a `Lab` that shows `session` with the
@@ -162,46 +180,62 @@ impl Presenter {
         &mut self,
         stop: TalkPosition,
         session: Session,
-        cue: PlaybackBounds,
+        bounds: PlaybackBounds,
     ) -> Lab {
-        (self.stop, self.mode) = (stop, TalkMode::Slide);
+        self.stop = stop;
         self.opened_run = 0;
-        self.show_votes(
-            stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in),
-        );
-        self.compare(stop);
+        self.played_us = None;
+        // At a question on which both rounds of votes have been counted, start with their results.
+        let shows_votes =
+            stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in);
+        self.mode = if shows_votes { TalkMode::Votes } else { TalkMode::Slide };
+        self.update_comparison();
+
         let mut lab = Lab::new(session, self.talk.title.clone());
-        let run = self.talk.run(&self.talk.beats[stop.beat].run);
         // A generated talk's what-if is an inline scenario, which does not know its incident.
         let generated_from = self.talk.source_incident();
-        if let Some(incident) = generated_from.or_else(|| run?.scenario.incident()) {
+        if let Some(incident) = generated_from.or_else(|| self.run()?.scenario.incident()) {
             lab.show_as_incident(incident);
         }
-        (self.slide, self.played_us) = (self.deck.as_mut().map(|it| it.show(stop)), None);
-        self.slide.as_ref().and_then(|it| it.picture().sample()).inspect(|at| lab.show_sample(*at));
-        lab.talk_runs.others = self.variants.at(&self.talk, stop, cue.until.is_some());
-        lab.talk_runs.main_label.clone_from(&self.talk.beats[stop.beat].run);
-        lab.running = cue.until.is_some();
-        if let Some(until) = cue.until {
-            lab.pace.take_at_most(until.since(cue.from));
+
+        self.slide = None;
+        if let Some(deck) = &mut self.deck {
+            let slide = deck.show(stop);
+            // If the picture is of an incident, move the lab's playback to the same moment.
+            if let Some(sample) = slide.picture().sample() {
+                lab.show_sample(sample);
+            }
+            self.slide = Some(slide);
         }
-        lab.cue = Some(cue);
-        // Choose the default target for faults that the speaker injects. It is normally the leader.
-        // With no leader, it is the node hit by the latest unhealed user-injected fault, unless
-        // that node is down.
-        let by_hand = |(fault, stage): &&(Fault, FaultStatus)| {
-            fault.origin == Origin::Hand && *stage != FaultStatus::Healed
-        };
-        let newest = lab.faults.iter().rfind(by_hand).map(|(fault, _)| fault.id);
-        let targets = newest.and_then(|fault| lab.session().targets_of(fault)?.first().copied());
-        let running = lab.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
-        let targets = running.map(|node| node.address).find(|node| Some(*node) == targets);
-        lab.mark = targets.filter(|_| lab.leader().is_none());
-        lab.picture = match self.talk.beats[stop.beat].view {
+
+        // If `bounds` has an end, the run still has to play up to the stop. Choose a speed at which
+        // the audience does not wait long.
+        let is_playing = bounds.until.is_some();
+        lab.talk_runs.others = self.variants.at(&self.talk, stop, is_playing);
+        lab.talk_runs.main_label.clone_from(&self.step().run);
+        lab.running = is_playing;
+        if let Some(until) = bounds.until {
+            lab.pace.take_at_most(until.since(bounds.from));
+        }
+        // `cue` tells the lab where to pause, and `mark` is its default target for faults.
+        lab.cue = Some(bounds);
+        lab.mark = default_target(&lab);
+        lab.picture = match self.step().view {
             View::Cluster => Picture::Cluster,
             View::SpaceTime => Picture::SpaceTime(None),
         };
         lab
+    }
+
+    /// Simulates the runs that the current step compares, and stores the table of their outcomes.
+    fn update_comparison(&mut self) {
+        let mut runs = Vec::new();
+        for (step_name, label) in self.step().compares.clone() {
+            if let Some(index) = self.talk.beats.iter().position(|step| step.name == step_name) {
+                runs.push((label, self.run_at(TalkPosition::stands(index))));
+            }
+        }
+        self.comparison_rows = table(&runs);
     }
 
     /// Lists the runs of the slide, if it shows several side by side.
@@ -212,13 +246,16 @@ impl Presenter {
         }
     }
 
-    /// Plays the slide's motion for some more time, or begins it. On a map, a request follows it.
+    /// Shows the slide's animation as it is after `played_us`. If the picture is an incident's map,
+    /// the animation lasts longer, because it ends with the round trip of one request.
     pub(crate) fn play_slide(&mut self, played_us: u64) {
-        let Some(slide) = self.slide.as_ref().filter(|_| self.stop.phase == Phase::Stands) else {
+        if self.stop.phase != Phase::Stands {
             return;
-        };
-        let trip = if slide.cast.contains(&Member::Map) { TRIP_US } else { 0 };
-        self.played_us = Some(played_us).filter(|it| *it < motion::end_us(&slide.frames) + trip);
+        }
+        let Some(slide) = &self.slide else { return };
+        let trip_us = if slide.cast.contains(&Member::Map) { TRIP_US } else { 0 };
+        let end_us = motion::end_us(&slide.frames) + trip_us;
+        self.played_us = (played_us < end_us).then_some(played_us);
     }
 
     /// Caches the state of the run for the current position in the talk.
@@ -229,15 +266,21 @@ impl Presenter {
     /// Returns the number of answer options in the talk's current question, or 0 if there is no
     /// question.
     pub(crate) fn answer_count(&self) -> usize {
-        let question = self.talk.beats[self.stop.beat].asks.as_ref();
-        question.filter(|_| self.stop.phase != Phase::Opens).map_or(0, |asks| asks.answers.len())
+        match &self.step().asks {
+            Some(question) if self.stop.phase != Phase::Opens => question.answers.len(),
+            _ => 0,
+        }
     }
 
     /// Returns the votes on the current step's question, if any have been counted.
     pub(crate) fn votes(&self) -> Option<&Votes> {
-        self.votes.get(&self.talk.beats[self.stop.beat].name).filter(|_| self.answer_count() > 0)
+        if self.answer_count() == 0 {
+            return None;
+        }
+        self.votes.get(&self.step().name)
     }
 
+    /// Switches between the votes and the slide. Does nothing during an experiment.
     pub(crate) fn show_votes(&mut self, are_shown: bool) {
         if self.mode != TalkMode::Experiment {
             self.mode = if are_shown { TalkMode::Votes } else { TalkMode::Slide };
@@ -250,145 +293,199 @@ impl Presenter {
         let mut votes = self.votes().cloned().unwrap_or_default();
         votes.count(text, self.answer_count())?;
         self.show_votes(votes.are_both_in());
-        self.votes.insert(self.talk.beats[self.stop.beat].name.clone(), votes);
+        self.votes.insert(self.step().name.clone(), votes);
         Ok(())
     }
 
     /// Returns whether the run still follows the talk's script: it is in the state that the current
     /// position prescribes, or is playing towards it.
     pub fn has_put(&self, lab: &Lab) -> bool {
-        let place = |run: &Session| (run.position(), run.clock(), run.commands().len());
-        let stands = |run: &Session| place(run) == place(lab.session());
-        let is_playing_to_stop = lab.talk_bounds().is_some_and(|cue| cue.until.is_some());
-        let is_there = lab.is_in_talk() && self.session_cache.get(&self.stop).is_some_and(stands);
-        self.mode != TalkMode::Experiment && (is_playing_to_stop || is_there)
+        if self.mode == TalkMode::Experiment {
+            return false;
+        }
+        let scripted = self.session_cache.get(&self.stop);
+        let is_at_stop = lab.is_in_talk()
+            && scripted.is_some_and(|scripted| is_at_same_point(scripted, lab.session()));
+        is_playing_to_stop(lab) || is_at_stop
     }
 
     /// Returns the caption for the talk's current position, or `None` while the speaker has taken
     /// the run off the script.
     pub fn card(&self, lab: &Lab) -> Option<Card> {
-        self.has_put(lab)
-            .then(|| self.card_at(self.stop, lab.talk_bounds().is_some_and(|c| c.until.is_some())))
+        if !self.has_put(lab) {
+            return None;
+        }
+        if self.stop.phase == Phase::Opens {
+            return Some(self.title_card());
+        }
+        let is_finished = self.stop.phase == Phase::Stands && !is_playing_to_stop(lab);
+        Some(self.step_card(is_finished))
     }
 
-    /// Builds the caption for a position in the talk. `is_playing` is set while the run is still
-    /// playing towards that position.
-    fn card_at(&self, stop: TalkPosition, is_playing: bool) -> Card {
-        let step = &self.talk.beats[stop.beat];
-        let is_shown = stop.phase == Phase::Stands && !is_playing;
-        if stop.phase == Phase::Opens {
-            return self.title_card();
+    /// Builds the title slide. A deck's title slide defines no terms.
+    fn title_card(&self) -> Card {
+        let mut rows = Vec::new();
+        if self.deck.is_none() {
+            let terms = self
+                .talk
+                .words
+                .iter()
+                .map(|(term, meaning)| (StyleRole::Title, term.as_str(), meaning.as_str()));
+            for (style, term, meaning) in terms.chain(CHAIN_DEFINITIONS) {
+                rows.push(vec![(style, term.to_owned()), (StyleRole::Text, meaning.to_owned())]);
+            }
         }
-        let question = step.asks.as_ref();
-        let says = match question {
-            Some(question) if !is_shown => &question.question,
-            _ if is_shown => &step.says,
-            _ => &step.meanwhile,
-        };
-        let votes = self.votes().filter(|_| is_shown || self.mode == TalkMode::Votes);
-        let answers = question.into_iter().flat_map(|question| &question.answers).enumerate();
-        let answers = answers.map(|(k, answer)| AnswerOption {
-            text: answer.text().to_owned(),
-            hands: votes.map(|votes| vote_chart::inline_bar(votes, k)).unwrap_or_default(),
-            right: is_shown.then(|| answer.misconception().is_none()),
-            behind: if is_shown { answer.why().to_owned() } else { String::new() },
-        });
-        if let Some((question, votes)) =
-            question.zip(votes).filter(|_| self.mode == TalkMode::Votes)
+        let page = Page::Title(self.talk.title.clone(), rows);
+        Card { says: self.talk.goal.clone(), page: Some(page), ..Card::default() }
+    }
+
+    /// Builds the caption of the current step. `is_finished` is set once the run has played to the
+    /// end of the step. The first case that applies wins: the vote results, the question or interim
+    /// caption, the final caption, or the final caption with a comparison table.
+    fn step_card(&self, is_finished: bool) -> Card {
+        let step = self.step();
+        let answers = self.answer_options(is_finished);
+        if self.mode == TalkMode::Votes
+            && let Some(question) = &step.asks
+            && let Some(votes) = self.votes()
         {
-            let (says, page) = (question.question.clone(), Some(Page::Votes(votes.clone())));
-            return Card { run: String::new(), says, answers: answers.collect(), page };
+            let page = Some(Page::Votes(votes.clone()));
+            return Card { run: String::new(), says: question.question.clone(), answers, page };
         }
-        let (run, page) = match stop.phase {
+
+        if !is_finished {
             // Until the answer is revealed, show the slide that asks the question (`Page::Asks`).
             // It omits the run's status headline, which would give the answer away.
-            _ if question.is_some() && !is_shown => (self.run_title(stop), Some(Page::Asks)),
-            _ if is_shown && !step.compares.is_empty() => (
-                String::new(),
-                Some(Page::Table(self.comparison_rows.clone(), self.table_footnote(stop))),
-            ),
-            _ => (self.run_title(stop), None),
-        };
-        Card { run, says: says.to_owned(), answers: answers.collect(), page }
+            let (text, page) = match &step.asks {
+                Some(question) => (&question.question, Some(Page::Asks)),
+                None => (&step.meanwhile, None),
+            };
+            return Card { run: self.run_title(), says: text.clone(), answers, page };
+        }
+
+        if step.compares.is_empty() {
+            return Card { run: self.run_title(), says: step.says.clone(), answers, page: None };
+        }
+        let page = Some(Page::Table(self.comparison_rows.clone(), self.table_footnote()));
+        Card { run: String::new(), says: step.says.clone(), answers, page }
     }
 
-    /// Builds the title slide.
-    fn title_card(&self) -> Card {
-        let inks = [StyleRole::Active, StyleRole::Error, StyleRole::Failure];
-        let chain =
-            CHAIN_DEFINITIONS.iter().zip(inks).map(|((word, means), style)| (style, *word, *means));
-        let terms = self.talk.words.iter();
-        let terms = terms.map(|(word, means)| (StyleRole::Title, word.as_str(), means.as_str()));
-        let row = |(style, word, means): (StyleRole, &str, &str)| {
-            vec![(style, word.to_owned()), (StyleRole::Text, means.to_owned())]
-        };
-        let page = Page::Title(
-            self.talk.title.clone(),
-            terms.chain(chain).filter(|_| self.deck.is_none()).map(row).collect(),
-        );
-        Card { says: self.talk.goal.clone(), page: Some(page), ..Card::default() }
+    /// Lists the answers to the current question. Which one is right appears once `is_revealed`.
+    fn answer_options(&self, is_revealed: bool) -> Vec<AnswerOption> {
+        let Some(question) = &self.step().asks else { return Vec::new() };
+        let votes = if is_revealed || self.mode == TalkMode::Votes { self.votes() } else { None };
+        let options = question.answers.iter().enumerate().map(|(index, answer)| AnswerOption {
+            text: answer.text().to_owned(),
+            hands: votes.map(|votes| vote_chart::inline_bar(votes, index)).unwrap_or_default(),
+            right: is_revealed.then_some(answer.is_right()),
+            behind: if is_revealed { answer.why().to_owned() } else { String::new() },
+        });
+        options.collect()
     }
 
     /// Returns the text below a comparison table: an incident's sources or, on the last slide, the
     /// homework.
-    fn table_footnote(&self, stop: TalkPosition) -> String {
-        let run = self.talk.run(&self.talk.beats[stop.beat].run);
-        if let Some(incident) = run.and_then(|run| Incident::of(run.scenario())) {
-            let by: Vec<&str> = incident.sources.iter().map(|source| source.by.as_str()).collect();
-            return format!("Sources: {}. Undocumented details are inferred.", by.join(", "));
+    fn table_footnote(&self) -> String {
+        if let Some(incident) = self.run().and_then(|run| Incident::of(run.scenario())) {
+            let authors = incident.sources.iter().map(|source| &source.by).join(", ");
+            return format!("Sources: {authors}. Undocumented details are inferred.");
         }
-        let homework = self.talk.homework.as_ref().filter(|_| self.talk.after(stop).is_none());
-        homework.map_or_else(String::new, |homework| {
-            format!("Homework: {} Start with `faultlab lab {}`.", homework.task, homework.scenario)
-        })
+        let is_last_stop = self.talk.after(self.stop).is_none();
+        match &self.talk.homework {
+            Some(Homework { task, scenario, .. }) if is_last_stop => {
+                format!("Homework: {task} Start with `faultlab lab {scenario}`.")
+            }
+            _ => String::new(),
+        }
     }
 
-    /// Returns the title of the run that the talk shows at `stop`, with a note if it is a different
-    /// run from the previous step's.
-    fn run_title(&self, stop: TalkPosition) -> String {
-        let run = |stop: TalkPosition| &self.talk.beats[stop.beat].run;
-        let title = self.talk.run(run(stop)).map_or("", |run| &run.title);
-        let before = self.talk.before(stop).filter(|before| *before != TalkPosition::OPENS);
-        // For an incident, do not prefix the title with "A new run". The incident view already says
-        // whether it shows the real events or an altered rerun.
+    /// Returns the title of the current run, with a note if the previous stop showed another.
+    fn run_title(&self) -> String {
+        let title = self.run().map_or("", |run| &run.title);
+        match self.run_change_note() {
+            None => title.to_owned(),
+            Some(note) if title.is_empty() => note.to_owned(),
+            Some(note) => format!("{note}. {title}"),
+        }
+    }
+
+    /// Returns a note for the audience if the previous stop showed a different run.
+    fn run_change_note(&self) -> Option<&'static str> {
+        // The incident view already says whether it shows the real events or an altered rerun.
         let is_incident = self.talk.source_incident().is_some()
-            || self.talk.run(run(stop)).is_some_and(|run| run.scenario.incident().is_some());
-        let is_new = self.talk.beats[..stop.beat].iter().all(|it| it.run != *run(stop));
-        let note = if is_new { "A new run, from the start" } else { "Back to an earlier run" };
-        match !is_incident && before.is_some_and(|before| run(before) != run(stop)) {
-            true if title.is_empty() => note.to_owned(),
-            true => format!("{note}. {title}"),
-            false => title.to_owned(),
+            || self.run().is_some_and(|run| run.scenario.incident().is_some());
+        if is_incident {
+            return None;
         }
+
+        let steps = &self.talk.beats;
+        let run_name = &self.step().run;
+        let previous = self.talk.before(self.stop)?;
+        if previous == TalkPosition::OPENS || steps[previous.beat].run == *run_name {
+            return None;
+        }
+        let is_new = steps[..self.stop.beat].iter().all(|step| step.run != *run_name);
+        Some(if is_new { "A new run, from the start" } else { "Back to an earlier run" })
     }
 
-    /// Lists the talk's key hints for the default keymap, followed by a step counter such as
-    /// `3/12`.
+    /// Lists the talk's key hints for the default keymap, as (key, label) pairs.
     pub fn keys(&self, lab: &Lab) -> Vec<(String, String)> {
         self.hints(lab, &Keymap::default())
     }
 
-    /// Lists the talk's key hints for `keymap`, followed by a step counter such as `3/12`.
+    /// Lists the talk's key hints for `keymap`, as (key, label) pairs.
     pub(crate) fn hints(&self, lab: &Lab, keymap: &Keymap) -> Vec<(String, String)> {
-        let is_asking = self.stop.phase == Phase::Begins && self.has_put(lab);
-        let is_result = self.stop.phase == Phase::Stands;
-        let hints = [
-            (TalkAction::Next, "next", true),
-            (TalkAction::Replay, "replay", is_result),
-            (TalkAction::Blank, "blank", true),
-            (TalkAction::Vote, "count votes", is_asking),
-            (
-                TalkAction::Results,
-                if self.mode == TalkMode::Votes { "diagram" } else { "votes" },
-                self.votes().is_some(),
-            ),
-        ];
-        let hints = hints.into_iter().filter(|(.., applies)| *applies);
-        let hints = hints.map(|(action, word, _)| (keymap.talk_key(action), word));
-        hints.filter(|(key, _)| !key.is_empty()).map(|(key, it)| (key, it.to_owned())).collect()
+        let mut actions = vec![(TalkAction::Next, "next")];
+        if self.stop.phase == Phase::Stands {
+            actions.push((TalkAction::Replay, "replay"));
+        }
+        actions.push((TalkAction::Blank, "blank"));
+        if self.stop.phase == Phase::Begins && self.has_put(lab) {
+            actions.push((TalkAction::Vote, "count votes"));
+        }
+        if self.votes().is_some() {
+            let label = if self.mode == TalkMode::Votes { "diagram" } else { "votes" };
+            actions.push((TalkAction::Results, label));
+        }
+
+        actions
+            .into_iter()
+            .map(|(action, label)| (keymap.talk_key(action), label.to_owned()))
+            .filter(|(key, _)| !key.is_empty())
+            .collect()
     }
 
+    /// Formats the number of the current step, such as `3/12`.
     pub(crate) fn counter(&self) -> String {
         format!("{}/{}", self.stop.beat + 1, self.talk.beats.len())
     }
+}
+
+fn is_playing_to_stop(lab: &Lab) -> bool {
+    lab.talk_bounds().is_some_and(|bounds| bounds.until.is_some())
+}
+
+fn is_at_same_point(a: &Session, b: &Session) -> bool {
+    a.position() == b.position()
+        && a.clock() == b.clock()
+        && a.commands().len() == b.commands().len()
+}
+
+/// Chooses the target for faults that the speaker injects, if there is no leader to take them. It
+/// is the target of the latest unhealed fault that a user injected, unless that node is down.
+fn default_target(lab: &Lab) -> Option<Address> {
+    if lab.leader().is_some() {
+        return None;
+    }
+    let (fault, _) = lab
+        .faults
+        .iter()
+        .rfind(|(fault, status)| fault.origin == Origin::Hand && *status != FaultStatus::Healed)?;
+    let target = *lab.session().targets_of(fault.id)?.first()?;
+    let is_alive = lab
+        .scene
+        .nodes
+        .iter()
+        .any(|node| node.address == target && node.life != ProcessState::Down);
+    is_alive.then_some(target)
 }

@@ -12,31 +12,45 @@ pub(crate) struct VariantRuns(SmallMap<(TalkPosition, usize), Session>);
 
 impl VariantRuns {
     /// Returns the labelled runs that the talk shows side by side at the position `stop`. If
-    /// `plays` is set, each run is positioned at the start of the talk step, with that step's
+    /// `is_playing` is set, each run is positioned at the start of the talk step, with that step's
     /// commands applied, ready for playback.
     pub(crate) fn at(
         &mut self,
         talk: &Talk,
         stop: TalkPosition,
-        plays: bool,
+        is_playing: bool,
     ) -> Vec<(String, Session)> {
-        // Each of these runs has a trace of its own.
-        self.0.retain(|(known, _), _| known.beat.abs_diff(stop.beat) <= 1);
-        let variants = talk.beats[stop.beat].beside.iter().enumerate();
-        let runs = variants.filter_map(|(k, variant)| {
-            let varied = talk.with_variant(stop.beat, variant).ok()?;
-            let mut reach = |stop: TalkPosition, from: Option<Session>| {
-                self.0.entry((stop, k)).or_insert_with(|| varied.reach(stop, from)).clone()
-            };
-            let mut session = reach(TalkPosition::begins(stop.beat), None);
-            if plays {
-                let commands = varied.beats[stop.beat].does.iter();
-                commands.for_each(|command| _ = session.apply(command.clone()));
+        // Keep only the neighbouring steps, because each cached run has a trace of its own.
+        self.0.retain(|(cached, _), _| cached.beat.abs_diff(stop.beat) <= 1);
+
+        let mut runs = Vec::new();
+        for (index, variant) in talk.beats[stop.beat].beside.iter().enumerate() {
+            let Ok(varied_talk) = talk.with_variant(stop.beat, variant) else { continue };
+            let mut session =
+                self.reach(&varied_talk, index, TalkPosition::begins(stop.beat), None);
+            // `session` is now at the start of the step. Prepare it for playback, or advance it to
+            // the end of the step (`Stands`) if the talk is paused there.
+            if is_playing {
+                for command in &varied_talk.beats[stop.beat].does {
+                    _ = session.apply(command.clone());
+                }
             } else if stop.phase == Phase::Stands {
-                session = reach(stop, Some(session));
+                session = self.reach(&varied_talk, index, stop, Some(session));
             }
-            Some((variant.name.clone(), session))
-        });
-        runs.collect()
+            runs.push((variant.name.clone(), session));
+        }
+        runs
+    }
+
+    /// Like `Talk::reach`, but caches the result.
+    fn reach(
+        &mut self,
+        varied_talk: &Talk,
+        variant_index: usize,
+        stop: TalkPosition,
+        earlier: Option<Session>,
+    ) -> Session {
+        let entry = self.0.entry((stop, variant_index));
+        entry.or_insert_with(|| varied_talk.reach(stop, earlier)).clone()
     }
 }

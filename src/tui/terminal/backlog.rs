@@ -1,15 +1,26 @@
-//! The input that has yet to be handled, and what becomes of it when a key takes long.
+//! The queue of input that has not been handled yet.
+//!
+//! Raw terminal events collect in `events`. Paste detection turns them into `items`, which the
+//! event loop pops one at a time. While a slow key is being handled, more events arrive. Those may
+//! cancel the work, and may be discarded after it.
 
 use std::collections::VecDeque;
 
 use crate::tui::input::paste_detection::InputItem;
 use crate::tui::input::{Code, Event, Key, Mouse, TimedEvent};
 
+/// What to do with queued Esc presses when typed-ahead input is discarded.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum EscapeKeys {
+    DiscardAll,
+    KeepFirst,
+}
+
 #[derive(Default)]
 pub(super) struct Backlog {
     /// Input that has been split into keys and pasted text.
     pub items: VecDeque<InputItem>,
-    /// Events that have been read since then.
+    /// Raw events that have not been split yet. They are newer than all `items`.
     pub events: Vec<TimedEvent>,
 }
 
@@ -27,28 +38,28 @@ impl Backlog {
         self.events.iter().any(|(_, event)| matches!(Event::from(event), Event::Key(_)))
     }
 
-    /// Returns whether any event from the index `first` on ends a wait.
-    pub fn asks_to_stop(&self, first: usize) -> bool {
-        self.events[first..].iter().any(|(_, event)| is_stop_key(&Event::from(event)))
+    /// Returns whether Esc or Ctrl-c is among the `events` from index `first` on.
+    pub fn has_cancel_key_from(&self, first: usize) -> bool {
+        self.events[first..].iter().any(|(_, event)| is_cancel_key(&Event::from(event)))
     }
 
-    /// Forgets the input that was meant for a screen which the user had not seen yet. Keeps resizes,
-    /// Ctrl-c and Ctrl-z. If `is_escape_due`, because no Esc has stopped the work, it also keeps the
-    /// first Esc, which then leaves the new screen.
-    pub fn forget_unseen(&mut self, mut is_escape_due: bool) {
+    /// Discards the queued input, which was meant for a screen that the user had not seen yet.
+    /// Keeps resizes, Ctrl-c and Ctrl-z, which do not depend on the screen.
+    pub fn discard_typed_ahead(&mut self, escape_keys: EscapeKeys) {
+        let mut keeps_next_escape = escape_keys == EscapeKeys::KeepFirst;
         let mut should_keep = |event: &Event| match event {
-            Event::Key(Key { code: Code::Esc, .. }) => std::mem::take(&mut is_escape_due),
+            Event::Key(Key { code: Code::Esc, .. }) => std::mem::take(&mut keeps_next_escape),
             Event::Key(Key { code: Code::Char('z'), held }) => held.control,
             Event::Resize(..) => true,
-            _ => is_stop_key(event),
+            _ => is_cancel_key(event),
         };
         self.items.retain(|item| matches!(item, InputItem::Event(event) if should_keep(event)));
         self.events.retain(|(_, event)| should_keep(&Event::from(event)));
     }
 }
 
-/// Returns whether the event is Esc or Ctrl-c, which no keymap can take away.
-const fn is_stop_key(event: &Event) -> bool {
+/// Returns whether the event is Esc or Ctrl-c. These cancel slow work under every keymap.
+const fn is_cancel_key(event: &Event) -> bool {
     match event {
         Event::Key(Key { code: Code::Char('c'), held }) => held.control,
         Event::Key(Key { code: Code::Esc, .. }) => true,
@@ -83,16 +94,16 @@ mod tests {
         let interrupt = key(KeyCode::Char('c'), KeyModifiers::CONTROL);
         let resize = event::Event::Resize(90, 30);
         let escape = plain(KeyCode::Esc);
-        for is_escape_due in [false, true] {
+        for (escape_keys, first_kept) in [(EscapeKeys::DiscardAll, 1), (EscapeKeys::KeepFirst, 0)] {
             let mut backlog = Backlog::default();
             backlog.items.push_back(InputItem::Event(Code::Enter.into()));
             let late = [&plain(KeyCode::Char('c')), &escape, &resize, &escape, &interrupt];
             backlog.events = late.map(|event| (Instant::now(), event.clone())).into();
-            backlog.forget_unseen(is_escape_due);
+            backlog.discard_typed_ahead(escape_keys);
 
             assert_eq!(backlog.pop(), None);
             let kept: Vec<_> = backlog.events.iter().map(|(_, event)| event).collect();
-            assert_eq!(kept, [&escape, &resize, &interrupt][usize::from(!is_escape_due)..]);
+            assert_eq!(kept, [&escape, &resize, &interrupt][first_kept..]);
         }
     }
 }

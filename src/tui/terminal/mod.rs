@@ -1,7 +1,7 @@
 //! The terminal event loop: terminal setup, timers, signals and frames.
 //!
 //! Each iteration processes all pending input, updates the state, and draws once if anything
-//! changed. Frame ticks run only while there is ongoing work, so an idle lab uses no CPU time.
+//! changed. Frame ticks run only while there is ongoing work, so an idle program uses no CPU time.
 
 mod backlog;
 mod console;
@@ -44,6 +44,7 @@ const FRAME_DURATION: Duration = Duration::from_millis(40);
 const LESSON_POLL: Duration = Duration::from_secs(1);
 /// Polling interval for commands from a talk's speaker notes window.
 const NOTES_POLL: Duration = Duration::from_millis(100);
+/// The command to suggest if there is no terminal.
 pub(crate) const WITHOUT_TERMINAL: &str = "`faultlab run SCENARIO.ron`";
 /// Exit code for invalid input or a missing terminal.
 const EXIT_BAD_INPUT: u8 = 2;
@@ -75,7 +76,8 @@ pub(crate) fn run_prepared(
 
     install_logger();
     let mut state = State::new(Start::Home, options)?;
-    // Resuming a lesson can take seconds, so the first screen is opened once a wait can be shown.
+    // Resuming a lesson can take seconds, so `open` defers the first screen until the event loop
+    // can show progress. It runs once, but must be `FnMut`, so it takes `start` from an `Option`.
     let mut start = Some(start);
     let mut open = |state: &mut State| {
         state.open(start.take().unwrap_or(Start::Home));
@@ -123,7 +125,8 @@ pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
     let _ = disable_raw_mode();
     enable_raw_mode()?;
     execute!(io::stdout(), EnterAlternateScreen, Clear(ClearType::All))?;
-    // Old Windows consoles refuse this, and paste detection then does its job.
+    // Old Windows consoles refuse bracketed paste. `paste_detection` then recognizes a paste by how
+    // fast its keys arrive.
     let _ = execute!(io::stdout(), EnableBracketedPaste);
     set_mouse_capture(&mut io::stdout(), mouse)
 }
@@ -162,14 +165,15 @@ fn install_logger() {
     }
 }
 
-/// Runs the event loop until the user quits, and returns the exit code.
+/// Calls `open` to open the first screen, then runs the event loop until the user quits. Returns
+/// the exit code.
 async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8> {
     // Install signal handlers before setting up the terminal, so that it is always restored.
     let mut signals = Signals::listen()?;
     let mut captures_mouse = state.captures_mouse();
     set_up_terminal(captures_mouse)?;
     let mut console = Console::open(&state.keymap)?;
-    console.carry_out(state, open);
+    console.run_cancelable(state, open);
     console.draw(state)?;
 
     let mut frames = skipping_interval(FRAME_DURATION);
@@ -204,6 +208,7 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
             _ = notes_polls.tick(), if state.is_presenting() => {
                 needs_redraw = run_on_worker(state, &mut console, navigate_talk::run_notes_command);
             }
+            // `options.own` has the paths of the user's own lessons.
             _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
                 needs_redraw = controllers::load_user_lessons::read(state);
             }
@@ -216,6 +221,7 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
             captures_mouse = state.captures_mouse();
             set_mouse_capture(&mut io::stdout(), captures_mouse)?;
         }
+        // Forget the last tick, so that the next one does not count the idle time as elapsed.
         if !state.is_busy() {
             last_tick = None;
         }
@@ -251,7 +257,7 @@ fn run_on_worker(
     change: impl Fn(&mut State) -> bool + Sync,
 ) -> bool {
     let mut has_changed = false;
-    let needs_redraw = console.carry_out(state, &mut |state| has_changed = change(state));
+    let needs_redraw = console.run_cancelable(state, &mut |state| has_changed = change(state));
     has_changed || needs_redraw
 }
 
@@ -277,6 +283,7 @@ async fn suspend(
     signals.stop_the_group().await?;
     // If the process was killed while stopped, exit without setting up the terminal again. A shell
     // resumes a killed job with `SIGCONT` so that it can exit, but does not give it the terminal.
+    // The always-ready second branch makes this a check for a pending signal, without waiting.
     tokio::select! {
         biased;
         caught = signals.next() => if let Caught::End(signal) = caught {
@@ -308,6 +315,7 @@ fn apply_burst(state: &mut State, text: &str) -> bool {
         return app::input(state, Event::Paste(text.to_owned()));
     }
 
+    // A talk (a slide presentation) gets the first chance to consume the line.
     let is_taken_by_talk = navigate_talk::paste(state, line);
     if !is_taken_by_talk {
         let typed = press_leading_palette_key(state, line);

@@ -1,9 +1,10 @@
-//! Handles a key on another thread, so that the screen can show a wait and take Esc.
+//! Runs slow work on another thread, so that the main thread can show progress and read Esc.
 //!
-//! Most keys finish before the first frame is due. Opening a lesson or answering it can simulate for
-//! seconds, and parsing a file cannot be split into steps at all.
+//! Most keys are handled before the first frame is due. Opening a lesson or answering it can
+//! simulate for seconds, and parsing a file cannot be split into steps at all.
 //!
-//! A lesson's runs report their progress, and are stopped, through a `lessons::meter::Meter`.
+//! The two threads share a `Meter`. A lesson's simulations write their progress to it, and check it
+//! for a request to stop.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -20,7 +21,7 @@ use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The time until a wait is first shown, and between its frames.
+/// The time until the progress line is first shown, and between its updates.
 const FRAME: Duration = Duration::from_millis(33);
 /// Compute budget per frame, so that a key press always takes effect in the next frame.
 const PLAYING_BUDGET: Duration = Duration::from_millis(10);
@@ -28,21 +29,23 @@ const PLAYING_BUDGET: Duration = Duration::from_millis(10);
 const ANALYSIS_BUDGET: Duration = Duration::from_millis(28);
 const BAR_WIDTH: usize = 12;
 
+/// A change to the state that can run on the worker thread.
 pub type Work<'a> = dyn FnMut(&mut State) + Send + 'a;
 
-/// Work that has not finished within a frame.
+/// The progress of running work, as the main thread sees it while it waits.
 #[derive(Debug)]
 pub struct Wait {
     meter: Meter,
     theme: Theme,
     began: Instant,
-    /// The highest progress so far, from 0 to 1. The meter starts again with each run of a beat.
+    /// The highest progress so far, from 0 to 1. The meter starts again with each simulation of a
+    /// lesson step, but the bar must not move backwards.
     progress: Option<f64>,
     is_stopping: bool,
 }
 
 impl Wait {
-    /// Starts a wait, with the state's meter reset.
+    /// Resets the state's meter, and starts to track it.
     fn begin(state: &mut State) -> Wait {
         let meter = state.app_mut().meter.get_or_insert_default().clone();
         meter.reset();
@@ -56,8 +59,8 @@ impl Wait {
     }
 
     fn update_progress(&mut self) {
-        if self.meter.share() > self.progress {
-            self.progress = self.meter.share();
+        if self.meter.fraction_done() > self.progress {
+            self.progress = self.meter.fraction_done();
         }
     }
 
@@ -66,7 +69,12 @@ impl Wait {
         self.meter.ask_to_stop();
     }
 
-    /// Returns the line that replaces the last row of a screen, whose keys do not work meanwhile.
+    /// Returns the progress line. It covers the key hints in the screen's last row, because those
+    /// keys do not work during the wait.
+    ///
+    /// ```text
+    /// Working ██████······ 1.4 s   Esc stops
+    /// ```
     pub fn line(&self, screen: Rect) -> Buffer {
         let area = screen.rows().next_back().unwrap_or_default();
         let mut buf = Buffer::empty(area);
@@ -92,8 +100,8 @@ impl Wait {
     }
 }
 
-/// Does `work`, and calls `meanwhile` for each frame that passes. Returns whether the work was stopped,
-/// in which case it has left the state as it was.
+/// Runs `work` on another thread, and calls `meanwhile` on this one once per frame until it ends.
+/// Returns whether the work was stopped, in which case it has left the state as it was.
 pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mut Wait)) -> bool {
     let mut wait = Wait::begin(state);
     let has_spawned = thread::scope(|scope| {
@@ -119,16 +127,18 @@ pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mu
     has_stopped
 }
 
-/// Advances the state by `real` time, and calls `meanwhile` for each frame by which that is late.
-pub fn tick(state: &mut State, real: Duration, meanwhile: &mut dyn FnMut(&mut Wait)) {
+/// Advances the state by `elapsed` wall-clock time, within one frame's compute budget. If a step on
+/// the worker thread overruns, calls `meanwhile` once per frame until it ends.
+pub fn tick(state: &mut State, elapsed: Duration, meanwhile: &mut dyn FnMut(&mut Wait)) {
     let is_analysing = state.only_asks();
     let budget = if is_analysing { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
     let deadline = Instant::now() + budget;
     let mut work = |state: &mut State| {
-        app::tick(state, real.as_micros() as u64, &mut || Instant::now() >= deadline);
+        app::tick(state, elapsed.as_micros() as u64, &mut || Instant::now() >= deadline);
     };
 
-    // One step of an analysis or of an incident can be long. Plain playback is not worth a thread.
+    // The deadline is checked only between steps, and one step of an analysis or of an incident's
+    // playback can be long. Plain playback is not worth a thread.
     let is_incident = state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some());
     if is_analysing || is_incident {
         run(state, &mut work, meanwhile);

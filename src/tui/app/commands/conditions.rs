@@ -1,4 +1,12 @@
 //! The conditions under which commands work, each with the reason that the user is given.
+//!
+//! Each condition is a `Requirement`: it returns `Ok` if the command may run, and otherwise the
+//! message to show. The tables in `lab` and `screens` list them for each command, and the first
+//! that fails is reported.
+//!
+//! An *exercise* is a lesson that controls the open run. A session is *in the past* if the user has
+//! stepped back from the latest simulated event. In *manual mode*, the clock is stopped and the
+//! user delivers each message.
 
 use super::Text;
 use crate::sim::kernel::director::Waiting;
@@ -46,6 +54,7 @@ pub(super) fn in_talk(context: &Context<'_>) -> Result<(), Text> {
     require(context.presenter.is_some(), "No talk is in progress.")
 }
 
+/// Only a cluster has textbook moments, which are built-in scripts for its protocol.
 pub(super) fn has_moments(context: &Context<'_>) -> Result<(), Text> {
     let has_services = current_run(context)?.session().scenario().services().is_some();
     require(!has_services, "A service graph has no textbook moment.")
@@ -57,6 +66,8 @@ pub(super) fn may_stop_clock(context: &Context<'_>) -> Result<(), Text> {
     require(!current_run(context)?.is_in_talk(), "This does not work in a talk.")
 }
 
+/// Leaving a slide can start the clock. Refuse the key of manual mode just afterwards, because a
+/// speaker who presses it to start the clock would stop it instead.
 pub(super) fn expects_no_start_key(context: &Context<'_>) -> Result<(), Text> {
     let reason = "The clock is running already. Press the key again to stop it.";
     require(!current_run(context)?.expects_start_key(), reason)
@@ -69,12 +80,13 @@ pub(super) fn outside_exercise(context: &Context<'_>) -> Result<(), Text> {
     require(!current_run(context)?.is_in_exercise(), reason)
 }
 
+/// Requires that the user may change the run now, for example by injecting a fault.
 pub(super) fn unlocked(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     if let Some(reason) = lab.exercise().and_then(LessonController::locked) {
         return Err(reason);
     }
-    // A command would have to wait for the other run, and the screen with it.
+    // While a comparison's other run is catching up, a command would block the screen until it has.
     lab.comparison_delay().map_or(Ok(()), Err)
 }
 
@@ -93,9 +105,10 @@ pub(super) fn may_go_on_in_other_run(context: &Context<'_>) -> Result<(), Text> 
     lab.continuation_refusal().map_or(Ok(()), Err)
 }
 
+/// Requires a comparison that changes a number (its *dial*).
 pub(super) fn has_dial(context: &Context<'_>) -> Result<(), Text> {
     require(
-        current_run(context)?.dial().is_some(),
+        current_run(context)?.compared_number().is_some(),
         "No number is being compared. Open a comparison first.",
     )
 }
@@ -117,6 +130,7 @@ pub(super) fn may_run(context: &Context<'_>) -> Result<(), Text> {
     require(!lab.is_over(), "A run ends after one hour of simulated time. Press r to restart.")
 }
 
+/// While a lesson has paused the run, the user may step only through events that have happened.
 pub(super) fn may_step(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     require(!lab.held_by_lesson() || lab.session().in_past(), PAUSED)
@@ -175,6 +189,7 @@ pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
     require(!is_empty, "There is no fault, error or failure to explain yet.")
 }
 
+/// Requires a fix that is known or may still be found, or else a standard defence to show.
 pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     let search = lab.remedy_search();
@@ -184,6 +199,8 @@ pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
         return Ok(());
     }
 
+    // A finished search has no best fix, though it may describe (`said`) changes that helped.
+    // Without a search, the command may start one, unless there is nothing to fix.
     match search {
         Some(search) if search.said.is_empty() => Err(NO_FIX),
         Some(_) => Err("No safe fix was confirmed."),
@@ -211,14 +228,17 @@ pub(super) fn is_built_in(context: &Context<'_>) -> Result<(), Text> {
     require(!is_custom, "A run of a custom protocol cannot be saved or shared.")
 }
 
+/// Requires something for Enter to open.
 pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     let Ok(lab) = current_run(context) else { return Ok(()) };
 
     if !lab.details {
-        // An exercise takes this key unless its step is incomplete, so say what that still needs.
+        // An exercise handles Enter itself once its step is complete. So the step is incomplete
+        // here, and `first` says what the learner must do first.
         if let Some(exercise) = lab.leading_exercise() {
             return Err(exercise.first());
         }
+        // `parting` is the first point at which two compared runs differ.
         let runs_are_identical =
             lab.comparison().is_some_and(|comparison| comparison.twin.shared.parting.is_none());
         require(!runs_are_identical, "The runs have not diverged yet.")?;
@@ -228,6 +248,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     require(!needs_event || lab.event.is_some(), "Select an event with the arrow keys first.")
 }
 
+/// Requires a talk that is paused at the start of a step, where its question is asked.
 pub(super) fn at_question(context: &Context<'_>) -> Result<(), Text> {
     let is_at_question =
         context.presenter.is_some_and(|presenter| presenter.stop.phase == Phase::Begins);

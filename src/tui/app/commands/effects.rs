@@ -1,4 +1,7 @@
-//! The effects that are too long for the tables, and belong to no screen.
+//! The effects of commands that are too long to write inline, and belong to no screen.
+//!
+//! The tables in `lab` and `screens` name these functions as the effects of their commands. An
+//! effect that takes a `Lab` changes only the open run, and may return a message for the user.
 
 use crate::lab::Replay;
 use crate::lessons::glossary;
@@ -20,6 +23,7 @@ use crate::tui::widgets::theme::THEMES;
 /// Changes the open run, and shows the message that `change` returns.
 pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<String>) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
+    // Cancel any jump to a later time that is still being simulated.
     lab.jump = None;
     let message = change(lab);
     lab.refresh();
@@ -32,6 +36,7 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
 pub(super) fn inject(state: &mut State, command: Command) {
     let exercise = state.lab.as_ref().and_then(|lab| lab.leading_exercise());
     let variant = match command {
+        // The course's first task skips the menu, and injects the variant that solves it.
         Command::Action(Action::Class(digit))
             if let Some(variant) = exercise.and_then(|exercise| exercise.direct_variant(digit)) =>
         {
@@ -152,6 +157,7 @@ pub(super) fn share_run(state: &mut State) {
     let shared = match (state.options.share)(lab.session()) {
         Ok(shared) => {
             lab.mark_saved();
+            // Make the home screen rebuild its list, which includes the saved runs.
             state.home.listed = None;
             shared
         }

@@ -1,4 +1,16 @@
 //! The commands of the lab and of the whole program, in the order of the help and the search.
+//!
+//! An entry gives the command, its id in a keymap file, its display name, its default keys and its
+//! description. The methods after it are optional:
+//!
+//! - `group`: its section in the reference.
+//! - `on`: the screens on which its keys are bound. The default is the lab alone.
+//! - `global`: it works even on a screen that does not handle it.
+//! - `help`: its heading and label on the first page of the help.
+//! - `offered_if`: the kinds of run that have it. In others, the help omits it.
+//! - `requires`: what it needs at the moment. If that is missing, the user is told why.
+//! - `does`, `does_with_command`, `changes_run` or `tries_on_run`: its effect, on the whole state
+//!   or on the open run. The last may return a message for the user.
 
 use super::conditions::{
     answered, can_begin_lab_experiment, can_go_to_end, can_go_to_start, can_slow_down,

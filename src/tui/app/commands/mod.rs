@@ -2,6 +2,11 @@
 //!
 //! An effect needs the whole `State`, so the definitions are here, above the screens. The keymap and
 //! the screens reach them through the methods of `Command`.
+//!
+//! A `Definition` starts with `define` and is completed by its builder methods, in the tables of
+//! `lab` and `screens`. To learn whether a command works, call `Context::refusal`, which takes the
+//! screen in front into account. `Command::unavailable_reason` checks only the definition's
+//! conditions.
 
 mod conditions;
 mod effects;
@@ -140,7 +145,7 @@ impl Command {
         lab::LAB.iter().chain(screens::TALK).chain(screens::SCREENS)
     }
 
-    /// Lists the commands that the help and the search offer.
+    /// Lists the commands that the help and the search offer: all but the older aliases.
     pub fn advertised() -> impl Iterator<Item = &'static Definition> {
         Command::definitions()
             .filter(|definition| definition.command.current() == definition.command)
@@ -150,7 +155,9 @@ impl Command {
     pub fn find(name: &str) -> Option<Command> {
         let name = action::current_name(name);
         Command::definitions()
-            .find(|definition| definition.id == name || action::plain(definition.name) == name)
+            .find(|definition| {
+                definition.id == name || action::normalise_name(definition.name) == name
+            })
             .map(|definition| definition.command)
     }
 
@@ -187,6 +194,8 @@ impl Command {
         }
 
         let definition = self.definition();
+        // The command has no effect of its own, so only an open exercise that offers it can carry
+        // it out.
         if matches!(definition.effect, Effect::Screen) {
             let exercise = conditions::exercise(context);
             let is_offered = exercise.is_some_and(|exercise| exercise.offers(self));
@@ -224,12 +233,14 @@ impl Context<'_> {
                 }
                 manual_refusal.or_else(|| command.unavailable_reason(self))
             }
+            // Here a command must be bound on the screen, and be either global or listed by the
+            // screen.
             Front::Board(_) | Front::Screen(_) | Front::Manual(_) => {
                 let works = command.applies_in(self.front.scope())
                     && (command.is_global() || self.is_offered(command));
                 if works { None } else { Some(NOT_HERE) }
             }
-            // These list only what they have a use for.
+            // These screens list a command only while it works, so a listed one needs no check.
             Front::Incident(_) | Front::Explanation(_) if self.is_offered(command) => None,
             _ => command.unavailable_reason(self),
         }
@@ -257,11 +268,12 @@ impl Context<'_> {
             let first = row[0];
             let Some(help) = first.help.filter(|help| help.heading == heading) else { continue };
 
+            // In a talk, the restart key returns to the talk's current step.
             let returns_to_talk = self.presenter.is_some() && first.command == Action::Again.into();
             offers.push(Offer {
                 commands: row.iter().map(|definition| definition.command).collect(),
                 label: if returns_to_talk { "back to the talk" } else { help.label },
-                says: first.says,
+                description: first.says,
             });
         }
         offers

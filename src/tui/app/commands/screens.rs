@@ -1,4 +1,12 @@
 //! The commands of talks, and those that only some screens have.
+//!
+//! An entry gives the command, its id in a keymap file, its display name (a talk's command uses its
+//! id), its default keys and its description. `on` lists the screens that bind the keys, `requires`
+//! lists the conditions, and `does_with_command` names the effect.
+//!
+//! `OnCall` is the game in which the learner diagnoses an outage (a *case*), and `Debrief` is its
+//! result. `Design` is the challenge to design a system for a *brief*. A `Former` command is an
+//! older name and key for a common command.
 
 use super::conditions::{
     at_question, can_crash_receiver, has_message, has_receiver, has_timer, has_votes, in_talk,

@@ -1,4 +1,12 @@
 //! Carries out the common commands whose effect depends on the screen in front.
+//!
+//! - `leave` (Esc) closes the innermost view, and finally the run.
+//! - `step_back` (Backspace) goes back one step, such as an event or a slide.
+//! - `open_lab` (F) goes to the lab, with the screen's run if it has one.
+//! - `open_glossary` (G) defines the terms on the screen.
+//!
+//! An incident is the replay of a real outage. It is *parked* while the user explores its run in
+//! the lab.
 
 use super::{drive_lesson, navigate_talk, open_explanation, open_home_selection, what_if};
 use crate::tui::app::state::{Overlay, State};
@@ -18,9 +26,11 @@ use crate::tui::{app, incident, slide};
 
 const LAB_CLOSED: &str = "The lab is closed until you have answered.";
 
+/// Performs a common command, unless the screen or the exercise in front handles it itself.
 pub(crate) fn perform(state: &mut State, command: Command) {
     if matches!(state.overlay(), Some(Overlay::Help(_))) {
         state.close_overlay();
+        // Closing the help was the step back.
         if command == Command::StepBack {
             return;
         }
@@ -48,7 +58,7 @@ fn offer_to_screen_or_exercise(state: &mut State, command: Command) -> bool {
 }
 
 pub(crate) fn open_glossary(state: &mut State) {
-    let text = slide::shown(&state.context()).map(|(_, slide)| slide.sentence.plain());
+    let text = slide::shown(&state.context()).map(|(_, slide)| slide.caption.plain());
     state.cover(Overlay::Glossary(GlossaryOverlay::of_text(&text.unwrap_or_default())));
 }
 
@@ -84,7 +94,8 @@ fn leave_home(state: &mut State) {
 fn leave_view(state: &mut State) {
     let is_manual = matches!(state.front(), Front::Manual(_));
     let Some(lab) = state.shown_lab() else { return };
-    // Going back selects an event, which manual mode does not show.
+    // Stepping back selects an event, which manual mode does not show. Deselect it first, so that
+    // this key press has a visible effect.
     if is_manual {
         lab.event = None;
     }
@@ -98,6 +109,8 @@ fn leave_view(state: &mut State) {
         return;
     }
 
+    // Undo one thing per key press. The inspector, if it was opened from the overview, returns
+    // straight there. `Pane::Grid` is the diagram, which has the focus by default.
     let was_inspecting = std::mem::take(&mut lab.is_inspecting);
     if was_inspecting && lab.zoomed {
         lab.details = false;
@@ -114,6 +127,7 @@ fn leave_view(state: &mut State) {
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
     } else if lab.has_own_selection() {
+        // Forget both the selected fault target and the last one that was hit.
         lab.aim = Selection::Nothing;
         lab.mark = None;
         let key = state.keymap.key(Action::Back);
@@ -156,6 +170,7 @@ fn return_home(state: &mut State) {
     });
 }
 
+/// Goes back one step. If the screen has no steps, leaves it.
 pub(crate) fn step_back(state: &mut State) {
     if state.has_overlay() {
         return app::update(state, Action::Back);
@@ -181,14 +196,17 @@ pub(crate) fn step_back(state: &mut State) {
     app::update(state, action);
 }
 
+/// Goes from the screen in front towards the overview of an ordinary run.
 pub(crate) fn open_lab(state: &mut State) {
     if matches!(state.overlay(), Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))) {
         return state.close_overlay();
     }
     match state.front() {
         Front::Home => open_home_selection::open_lab(state),
+        // Toggle manual mode off.
         Front::Manual(_) => app::perform(state, Command::Manual),
         Front::Screen(screen) if !screen.allows_lab() => state.say(LAB_CLOSED),
+        // The screen is a dialog over a run, so close it.
         Front::Screen(_) if state.lab.is_some() => state.handle_requests(vec![Request::Close]),
         Front::Screen(_) => {
             state.open_running_cluster();
@@ -198,13 +216,14 @@ pub(crate) fn open_lab(state: &mut State) {
         Front::Board(_) => app::update(state, Action::Open),
         Front::Explanation(_) => {
             open_explanation::close(state);
-            // In an exercise, the explanation is two steps from the lab.
+            // If an exercise was behind the explanation, leave that for the lab too.
             drive_lesson::perform(state, Command::OpenLab);
         }
         Front::Exercise(..) => state.say(LAB_CLOSED),
         Front::Slide(..) => navigate_talk::open_cluster(state),
         Front::Incident(_) => leave_incident(state),
         Front::Lab(lab) if lab.shows_only_overview() => {
+            // This is the lab already. In a talk, go on to the slide's next run.
             let has_opened_run = navigate_talk::open_next_run(state);
             if !has_opened_run {
                 state.say("This is the lab.");

@@ -95,9 +95,9 @@ fn every_lesson_after_the_first_ends_in_practice() {
     for (name, _) in &LESSONS[1..COURSE] {
         let mut state = begin(name);
         while state.app().top_as::<LessonScreen>().is_some_and(|it| !it.player.is_over) {
-            [Code::Char('x'), Code::Enter]
-                .into_iter()
-                .for_each(|key| _ = app::input(&mut state, key));
+            for key in [Code::Char('x'), Code::Enter] {
+                _ = app::input(&mut state, key);
+            }
         }
         app::input(&mut state, Code::Char('p'));
         assert!(state.screen().is_some());
@@ -113,7 +113,7 @@ fn every_lesson_after_the_first_ends_in_practice() {
 fn diagnoses_are_scored() {
     let mut state = begin("name-busy-database");
     skip_to_end(&mut state);
-    assert!(guide(&state).tutor().checks().any(|(step, _)| !step.probes().is_empty()));
+    assert!(guide(&state).tutor().scored_answers().any(|(step, _)| !step.probes().is_empty()));
 }
 
 fn screen(state: &mut State) -> String {

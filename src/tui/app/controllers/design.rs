@@ -1,4 +1,4 @@
-//! Opens the design challenges.
+//! Opens the design challenges, in which the learner designs a system to meet a *brief*.
 
 use crate::design::records::PROGRESS_NAME;
 use crate::design::{self, Brief};

@@ -1,4 +1,12 @@
 //! Opens lessons, passes input to them and saves progress.
+//!
+//! There are two kinds of lesson. A *course lesson* has a screen of its own, which handles its
+//! keys, so this file only opens and reloads it. An *exercise* controls a run in the lab, and its
+//! `Tutor` holds the learner's position and answers. Input reaches an exercise through `key`, which
+//! finds the command, `perform`, which turns that into an `Input`, and `step`, which applies it.
+//!
+//! A *task* is a step in which the learner injects faults to reach a goal, and an `Attempt` is one
+//! try at it.
 
 use std::sync::Arc;
 
@@ -13,7 +21,7 @@ use crate::lab::Session;
 use crate::lessons::course::CourseLesson;
 use crate::lessons::course::player::Player;
 use crate::lessons::setback::Setback;
-use crate::lessons::{Exercise, Input, Lesson, LessonProgress, Tutor};
+use crate::lessons::{Input, Lesson, LessonProgress, Practice, Tutor};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
@@ -34,8 +42,8 @@ use crate::{design, lessons};
 
 const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
 
-/// Opens a lesson at its saved position, or shows why it cannot be opened. An exam that has been taken
-/// opens at its result.
+/// Opens a lesson at its saved position, or shows why it cannot be opened. An exam that has been
+/// taken opens at its result.
 pub fn open(state: &mut State, name: &str) {
     if name == lessons::EXAM {
         let has_result = exam::show_saved_result(state);
@@ -46,6 +54,8 @@ pub fn open(state: &mut State, name: &str) {
     resume(state, name);
 }
 
+/// Opens a lesson at its saved position. A lesson from a file of the user takes precedence over a
+/// built-in one. `file_error` is the error in the latest version of that file, if any.
 pub(super) fn resume(state: &mut State, name: &str) {
     let user_file = load_user_lessons::find(state, name);
     let user_lesson = user_file.and_then(|file| file.lesson.clone());
@@ -104,7 +114,8 @@ fn resume_exercise(state: &mut State, name: &str, lesson: Lesson, file_error: Op
     report_setback(state, setback);
 }
 
-/// Returns `None` if the learner stops waiting. The exam simulates all its questions when it opens.
+/// Restores an exercise in the background, since that can be slow: the exam simulates all its
+/// questions when it opens. Returns `None` if the learner cancels the wait.
 fn resume_tutor(
     state: &State,
     lesson: Lesson,
@@ -120,6 +131,7 @@ fn resume_tutor(
     None
 }
 
+/// Tells the learner why the lesson does not resume exactly where they left it.
 fn report_setback(state: &mut State, setback: Option<Setback>) {
     let Some(setback) = setback else { return };
     state.say(match setback {
@@ -173,10 +185,12 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     match command {
         Command::OPEN if let Some(index) = exercise.selected => choose(state, index),
         _ if let Some(input) = exercise.input_for(command) => step(state, input),
+        // The learner has left the exercise for free play, so the lab gets all other commands.
         _ if !exercise.leads() => return false,
         Command::Action(Action::Run) if exercise.attempt().is_some_and(Attempt::has_result) => {
             lab.replay_attempt();
         }
+        // The goal is missed and the run accepts no more commands, so start over with a hint.
         Command::OPEN if exercise.has_missed_goal(lab.session()) && exercise.locked().is_some() => {
             step(state, Input::Restart);
             perform(state, Command::Hint);
@@ -225,9 +239,9 @@ fn select_or_scroll(state: &mut State, command: Command, choice_count: usize) ->
 
 /// Opens the case or the brief that goes with a lesson.
 pub(in crate::tui) fn practise(state: &mut State, lesson: &str) {
-    match lessons::exercise_after(lesson) {
-        Some(Exercise::OnCall) => on_call::open_after(state, lesson),
-        Some(Exercise::Brief(name)) => super::design::open(state, design::find(name).ok()),
+    match lessons::practice_after(lesson) {
+        Some(Practice::OnCall) => on_call::open_after(state, lesson),
+        Some(Practice::Brief(name)) => super::design::open(state, design::find(name).ok()),
         None => {}
     }
 }
@@ -263,7 +277,8 @@ pub(crate) fn hidden_rows(state: &State) -> usize {
 pub fn step(state: &mut State, input: Input) {
     let Some(exercise) = shown_exercise(state) else { return };
     match input {
-        Input::Next => go_on(state),
+        Input::Next => handle_next(state),
+        // Restarting a finished lesson opens it anew.
         Input::Restart if exercise.is_over() && exercise.review.is_none() => {
             let name = exercise.name.clone();
             open(state, &name);
@@ -273,9 +288,11 @@ pub fn step(state: &mut State, input: Input) {
 }
 
 /// Handles `Input::Next`, which may lead out of the exercise or to a task's explanation.
-fn go_on(state: &mut State) {
+fn handle_next(state: &mut State) {
     let Some(exercise) = shown_exercise(state) else { return };
 
+    // In a task, the attempt decides. While it plays, say what to do first. After a miss, restart.
+    // After a success, show the explanation, and move on at the next press.
     match exercise.attempt().map(|attempt| attempt.phase) {
         Some(Phase::Playing) => return state.say(exercise.first()),
         Some(Phase::Missed) => return step(state, Input::Restart),
@@ -289,6 +306,8 @@ fn go_on(state: &mut State) {
         _ => {}
     }
 
+    // Go on to whatever follows: a review's next question, an on-call case, the next lesson, or
+    // else the next step.
     if exercise.tutor().is_reviewed() && exercise.review.is_some() {
         return run_spaced_review::finish_question(state);
     }
@@ -390,6 +409,7 @@ fn reload_exercise(state: &mut State) {
     }
 }
 
+/// Opens the prompt in which the learner justifies an answer, if the exercise wants that now.
 fn ask_for_a_reason(state: &mut State) {
     if shown_exercise(state).is_some_and(LessonController::wants_a_reason) {
         state.ask(Prompt::text(Ask::Reason));

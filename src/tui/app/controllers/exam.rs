@@ -1,5 +1,8 @@
-//! Runs the on-call cases of the exam and of its rehearsal, and shows the exam's result. Their other
-//! steps are those of a lesson.
+//! Opens the on-call cases of the exam and of its rehearsal, and shows the exam's result. All their
+//! other steps run as an ordinary lesson, in `drive_lesson`.
+//!
+//! In an on-call *case*, the learner diagnoses an outage. The rehearsal is the lesson
+//! `GUIDED_CASE`.
 
 use std::hash::{BuildHasher, RandomState};
 
@@ -10,7 +13,7 @@ use crate::tui::app::state::State;
 use crate::tui::oncall::OnCall;
 use crate::tui::results::ExamResult;
 
-/// Begins or resumes an attempt, also if an earlier one has a result.
+/// Begins or resumes an attempt at the exam, even if an earlier attempt has a result.
 pub(in crate::tui::app) fn sit(state: &mut State) {
     drive_lesson::resume(state, EXAM);
 }
@@ -44,7 +47,7 @@ pub(super) fn open_case(state: &mut State) -> bool {
     }
 
     let case = match exercise.name.as_str() {
-        EXAM => exam_case(tutor.sitting(), step).map(OnCall::for_exam),
+        EXAM => exam_case(tutor.case_seed(), step).map(OnCall::for_exam),
         GUIDED_CASE => guided_case(step).map(OnCall::guided),
         _ => None,
     };

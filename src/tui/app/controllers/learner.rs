@@ -1,6 +1,11 @@
 //! A learner for tests, whose progress outlasts each start of the program.
+//!
+//! `start` creates a `State` that saves its progress in `SAVED` instead of a file, and reads the
+//! date from `TODAY`. A test can thus restart the program, or let days pass.
 
 use std::cell::{Cell, RefCell};
+
+use itertools::Itertools;
 
 use super::course_tests::screen_of;
 use super::open_home_selection;
@@ -70,6 +75,6 @@ pub(super) fn screen(state: &mut State) -> String {
 #[track_caller]
 pub(super) fn assert_shows(state: &mut State, words: &str) {
     let screen = screen(state);
-    let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+    let unwrapped = screen.split_whitespace().join(" ");
     assert!(unwrapped.contains(words), "no `{words}` in\n{screen}");
 }

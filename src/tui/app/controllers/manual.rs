@@ -1,9 +1,13 @@
 //! Turns the keys and clicks of manual mode into sentences, which are the lines of a script.
+//!
+//! In manual mode the clock is stopped, and the user decides what happens to each message. A
+//! `Sentence` is one such decision as text, such as `crash n1`. A *member* is a node or a client.
+//! Most functions here return the reason to show if their change is not possible.
 
 use crate::lab::scenario::script::moments;
 use crate::sim::Address;
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::script::{Fate, Sentence};
+use crate::sim::script::{Interception, Sentence};
 use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::State;
 use crate::tui::input::action::Action;
@@ -12,6 +16,9 @@ use crate::tui::lab::{Lab, SelectedMessage};
 use crate::tui::screen_context::manual_offers::NO_MESSAGE;
 use crate::tui::screen_context::{builtin_content, manual_offers};
 use crate::tui::views::view_inputs::Selection;
+
+/// The key of the store that the user reads and writes.
+const REQUEST_KEY: u64 = 1;
 
 /// Changes the run that is on the screen, and shows the reason if that fails.
 fn change_run(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), String>) {
@@ -23,19 +30,23 @@ fn change_run(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), Str
     }
 }
 
+/// Carries out a sentence that the user has typed.
 pub(crate) fn say(state: &mut State, text: &str) {
     change_run(state, |lab| lab.apply_sentence(text));
 }
 
+/// Enters manual mode by stopping the clock, or leaves it.
 pub(crate) fn toggle(state: &mut State) {
     change_run(state, |lab| {
         if lab.is_in_manual_mode() {
             lab.resume()
         } else {
-            lab.apply_sentence(&Sentence::Stop.to_string())
+            lab.apply_sentence(&Sentence::StopClock.to_string())
         }
     });
 
+    // If stopping the clock is all that the user has done, a restart loses nothing. Suggest one if
+    // messages from before are still in flight.
     let Some(lab) = &state.lab else { return };
     let stop_is_only_command = lab.is_in_manual_mode() && lab.session().commands().len() == 1;
     if stop_is_only_command && !lab.is_quiet() {
@@ -44,7 +55,7 @@ pub(crate) fn toggle(state: &mut State) {
     }
 }
 
-/// Opens the protocol's textbook moment that follows the open one, or else its first.
+/// Opens the protocol's next textbook moment (a built-in script), or its first if none is open.
 pub(crate) fn open_moment(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     let protocol = lab.session().scenario().protocol.entry().name;
@@ -81,7 +92,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             lab.manual.shows_stage = !lab.manual.shows_stage;
             Ok(())
         }),
-        Command::OPEN => change_run(state, go_on),
+        Command::OPEN => change_run(state, advance),
         Command::Action(Action::Run | Action::Next) => change_run(state, |lab| play(lab, command)),
         Command::Action(Action::Previous) => change_run(state, undo),
         _ => return false,
@@ -100,6 +111,7 @@ fn report_refusal(state: &mut State, command: Command, reason: &str) {
     }
 }
 
+/// Fires the timer of the selected member, or sends it a read or a write.
 pub(crate) fn on_member(state: &mut State, command: Command) {
     if command == Command::TimeOut {
         change_run(state, fire_next_timer);
@@ -108,12 +120,13 @@ pub(crate) fn on_member(state: &mut State, command: Command) {
     }
 }
 
+/// Drops, holds or duplicates the selected message, or delivers it and crashes its receiver.
 pub(crate) fn on_message(state: &mut State, command: Command) {
     change_run(state, |lab| act_on_message(lab, command));
 }
 
 /// Plays the script, delivers the selected message or finishes a service's work, whichever applies.
-fn go_on(lab: &mut Lab) -> Result<(), String> {
+fn advance(lab: &mut Lab) -> Result<(), String> {
     if lab.follows_script() {
         play(lab, Command::OPEN)
     } else if lab.selected_message().is_some() {
@@ -152,7 +165,7 @@ fn undo(lab: &mut Lab) -> Result<(), String> {
 /// at the first instance.
 fn finish_work(lab: &mut Lab) -> Result<(), String> {
     let (instance, timer) = lab.session().next_work(&lab.scene).ok_or(NO_MESSAGE)?;
-    let fire = Sentence::Fire { who: instance, timer: Some(timer.name.to_owned()) };
+    let fire = Sentence::Fire { owner: instance, timer: Some(timer.name.to_owned()) };
     lab.apply_sentence(&fire.to_string())
 }
 
@@ -180,18 +193,19 @@ fn clients(lab: &Lab) -> impl Iterator<Item = Address> {
     (1..=lab.scene.clients).map(Address::Client)
 }
 
-/// Fires the selected member's next timer. The sentence names the timer only if it fails without.
+/// Fires the selected member's next timer. Tries the shorter sentence, without the timer's name,
+/// first.
 fn fire_next_timer(lab: &mut Lab) -> Result<(), String> {
     let member = lab.selected_member();
     let timers = lab.session().timers(member);
     let timer_name = timers.first().map(|timer| timer_title(timer.name).to_owned());
 
-    let unnamed = Sentence::Fire { who: member, timer: None };
+    let unnamed = Sentence::Fire { owner: member, timer: None };
     let result = lab.apply_sentence(&unnamed.to_string());
     if result.is_ok() {
         return result;
     }
-    let named = Sentence::Fire { who: member, timer: timer_name };
+    let named = Sentence::Fire { owner: member, timer: timer_name };
     lab.apply_sentence(&named.to_string())
 }
 
@@ -201,7 +215,7 @@ fn send_request(lab: &mut Lab, command: Command) -> Result<(), String> {
     let request = Sentence::Request {
         client: idle_client.unwrap_or(Address::Client(1)),
         writes: command == Command::Write,
-        key: 1,
+        key: REQUEST_KEY,
         node: lab.selected_member(),
     };
     lab.apply_sentence(&request.to_string())?;
@@ -221,9 +235,10 @@ fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
     let sentence = match command {
         // A message that would arrive next anyway needs no line in the script.
         Command::OPEN if arrives_next => return play(lab, Action::Next.into()),
-        Command::Drop => Sentence::Intercept(Fate::Drop, pattern),
-        Command::Hold => Sentence::Intercept(Fate::Hold, pattern),
-        Command::Duplicate => Sentence::Intercept(Fate::Duplicate, pattern),
+        Command::Drop => Sentence::Intercept(Interception::Drop, pattern),
+        Command::Hold => Sentence::Intercept(Interception::Hold, pattern),
+        Command::Duplicate => Sentence::Intercept(Interception::Duplicate, pattern),
+        // Add the rule "crash after the next such message", and then trigger it by delivering.
         Command::CrashAfter => {
             let crash =
                 Sentence::CrashAfter { node: message.to, count: 1, name: pattern.name.clone() };

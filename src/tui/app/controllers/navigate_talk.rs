@@ -1,4 +1,12 @@
 //! Moves through a talk and puts its runs on the screen.
+//!
+//! A talk consists of steps (`beats`). A *stop* is a position at which it pauses: the title, the
+//! start of a step (`Phase::Begins`, where a question may be asked), or its end (`Phase::Stands`).
+//! `stand` jumps to a stop, and `play` animates the way there. A talk has either slides (a `deck`)
+//! or, in the older format, only a run that plays from stop to stop.
+//!
+//! The run is *on script* while it is as the talk prescribes. In *free play*, the speaker
+//! experiments with it in the lab, until `resume` restores the current stop.
 
 pub use super::talk_keys::key;
 pub(crate) use super::talk_keys::paste;
@@ -22,6 +30,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         return;
     }
 
+    // If the prompt for vote counts is open, most actions submit it first.
     let keeps_prompt = matches!(action, TalkAction::Blank | TalkAction::Resume | TalkAction::Vote);
     if !keeps_prompt {
         let may_go_on = submit_counts(state);
@@ -59,9 +68,10 @@ fn begin_free_play(state: &mut State) {
         presenter.played_us = None;
     }
 
+    // `cue` holds the times between which the talk plays the run. Lift that limit.
     if let Some(lab) = &mut state.lab {
         if has_slides {
-            // A slide's run is often stopped, and then needs the keys of manual mode.
+            // A slide's run often has its clock stopped, and then needs the keys of manual mode.
             lab.cue = None;
         } else if let Some(bounds) = &mut lab.cue {
             bounds.until = None;
@@ -161,11 +171,11 @@ pub(crate) fn take_over_run(state: &mut State, command: Command) {
     } else {
         open_lab(state);
     }
-    // The speaker knows what to do next.
+    // Drop any hint on what to do next, since the speaker has already given a command.
     state.toast = None;
 }
 
-/// Plays the motion of the slide, if it has not ended.
+/// Advances the slide's animation by `real_us`, but by at most one frame, if it has not ended.
 pub(crate) fn play_slide(state: &mut State, real_us: u64) {
     if let Some(presenter) = state.presenter_mut()
         && let Some(played_us) = presenter.played_us
@@ -284,6 +294,7 @@ pub fn stand(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter_mut() else { return };
 
     if let Some(deck) = &mut presenter.deck {
+        // Simulate up to the slide. This fails if the user cancels the wait.
         let is_reached = deck.reach(stop, &meter);
         if !is_reached {
             // A talk that has shown no slide yet has none to stay on, so it closes.
@@ -330,6 +341,8 @@ fn play_run(state: &mut State, stop: TalkPosition) {
         return stand(state, stop);
     }
 
+    // Apply the step's own commands. A session schedules a command one microsecond after its clock,
+    // hence the `+ 1`.
     let mut session = presenter.run_at(step_start);
     let applied_count = session.commands().len();
     for (due_us, command) in presenter.talk.done(stop).into_iter().skip(applied_count) {
@@ -350,7 +363,7 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: Pla
     let lab = presenter.go_to(stop, session, bounds);
     let progress = presenter.kept();
 
-    // Whatever the speaker has opened meanwhile is part of the experiment.
+    // Close any screen that the speaker has opened during free play.
     state.close_screens();
     state.open_run(lab);
     state.toast = None;

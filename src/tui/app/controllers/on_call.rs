@@ -1,4 +1,4 @@
-//! Opens on-call cases.
+//! Opens on-call cases, in which the learner diagnoses an outage. A number identifies each case.
 
 use super::{drive_lesson, shown_exercise_mut};
 use crate::lessons::GUIDED_CASE;

@@ -1,4 +1,14 @@
 //! Opens the panel that explains why an error or failure happened, and acts on its suggestions.
+//!
+//! The panel (`Overlay::Why`) has pages, listed in `lab.why.questions`. Opening a page starts a
+//! cause analysis (`lab.inquiry`), which reruns the simulation. Its result is a `Chain` from fault
+//! to failure, cached in `lab.chains` with the one shown first. The search for a fix (`lab.helps`)
+//! starts after that.
+//!
+//! - A *finding* is an error or a failure that a checker has reported.
+//! - A *walkthrough* is the key events that follow a fault.
+//! - The *subject* is the walkthrough and the finding that the lab is currently explaining.
+//! - The *turning point* is the time at which the failure's probability rose most steeply.
 
 use super::{drive_lesson, navigate_talk, what_if};
 use crate::causes::{Brief, CauseAnalysis, Chain, Episode, explain_pending_request};
@@ -13,7 +23,7 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
-use crate::tui::lab::explained::{Explained, WhyCursor};
+use crate::tui::lab::explained::{Explained, Jump, WhyCursor};
 use crate::tui::lab::questions::{Question, Questions};
 use crate::tui::lab::remedy_search::NO_FIX;
 
@@ -30,7 +40,8 @@ pub(crate) fn open(state: &mut State) {
         lab.why.resumes = lab.running;
     }
 
-    // Do not play on if the overview has asked why a leader is stale: that may soon be over.
+    // Skip ahead until a fault that was just injected has had its effect. Do not if there is a
+    // stale leader to explain, because it may have stepped down by then.
     let has_stale_leader =
         Assessment::with_scene(lab.session(), &lab.scene).stale_leader_finding().is_some();
     if !has_stale_leader {
@@ -42,8 +53,8 @@ pub(crate) fn open(state: &mut State) {
     lab.running &= lab.is_in_exercise();
     lab.why.is_waiting = lab.is_subject_pending();
 
+    // If the run is still skipping ahead, open an empty panel. `refresh` fills it afterwards.
     if lab.jump.is_some() {
-        // `refresh` opens the explanation when the run has got there.
         lab.why.questions = Questions::default();
         forget_causes(lab);
     } else {
@@ -61,7 +72,8 @@ pub(crate) fn open(state: &mut State) {
 fn prepare_pages(lab: &mut Lab, subject: &Subject) -> bool {
     lab.forget_outdated_explanations();
     let run = Assessment::with_scene(lab.session(), &lab.scene);
-    // A request may be waiting because of another fault than that of the walkthrough.
+    // If the subject has nothing to show, explain a pending request instead. Do not if the run has
+    // a fault besides the walkthrough's, because the request may be waiting for that one.
     let has_other_fault = subject.walkthrough.is_some() && run.other_fault().is_some();
     lab.why.questions = Questions::about(&run, subject, lab.selected_finding());
 
@@ -184,14 +196,18 @@ pub(crate) fn refresh(state: &mut State) {
     }
 }
 
+/// Returns whether the panel must be opened again, because there is something new to explain.
 fn is_outdated(lab: &Lab) -> bool {
     if lab.why.is_waiting {
         return true;
     }
+    // The analysis is still running, or the run has not moved since it was explained.
     if lab.inquiry.is_some() || lab.is_explained_here() {
         return false;
     }
 
+    // The run has moved on. Switch if it has its first finding, if the explained pending request
+    // has completed, or if a failure has followed the explained error.
     let Some(chain) = lab.chains.first() else { return lab.finding_in_question().is_some() };
     if explain_pending_request::is_of_one(chain) {
         return !is_request_pending(lab, &chain.finding);
@@ -218,6 +234,8 @@ fn is_error(finding: &Finding) -> bool {
 fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<(Chain, Brief)> {
     let (waited, slo) = explain_pending_request::longest_wait(lab.session())?;
     let exceeds_slo = waited > slo;
+    // Without a finding, any unusual wait is worth explaining. A wait displaces a finding only if
+    // it exceeds the SLO, and the finding is a mere error that the user has not selected.
     let needs_explanation = match finding {
         None => explain_pending_request::is_unusual(waited, slo),
         Some(finding) => {
@@ -263,6 +281,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         }
         _ => {
             state.clear_overlay();
+            // Enter only closes the panel. Any other command also has its usual effect.
             return command == Command::OPEN;
         }
     }
@@ -279,6 +298,8 @@ fn navigate(state: &mut State, action: Action) -> bool {
     }
 
     let Some(selected) = lab.selected_sentence() else {
+        // The page has no sentences yet. If it is waiting for its reruns, swallow the navigation
+        // keys, which would otherwise close the panel.
         return lab.is_cause_withheld() && matches!(action, Action::Move(_) | Action::Details);
     };
     let sentences = lab.sentences();
@@ -317,7 +338,7 @@ fn jump_to_sentence(state: &mut State, time: Instant) {
     lab.seek(Seek::Time(time));
     let destination = lab.session().position().moves;
     lab.running = false;
-    lab.why.jump_origin = Some((destination, origin));
+    lab.why.jump = Some(Jump { origin, destination });
     lab.refresh();
 
     let back = state.keymap.key(Action::PreviousMilestone);
@@ -347,7 +368,7 @@ fn jump_to_turning_point(state: &mut State) -> bool {
     if let Some(search) = lab.remedy_search_mut() {
         search.jumped = Some((destination, origin));
     }
-    lab.why.jump_origin = None;
+    lab.why.jump = None;
     lab.refresh();
 
     let back = state.keymap.key(Action::PreviousMilestone);
@@ -359,8 +380,11 @@ fn jump_to_turning_point(state: &mut State) -> bool {
 /// Undoes a jump from the explanation, if the run is still where that led. Returns whether it is.
 pub(super) fn jump_back(state: &mut State) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
-    let turning_point_jump = lab.remedy_search().and_then(|search| search.jumped);
-    let Some((destination, origin)) = lab.why.jump_origin.or(turning_point_jump) else {
+    let turning_point_jump = lab
+        .remedy_search()
+        .and_then(|search| search.jumped)
+        .map(|(destination, origin)| Jump { origin, destination });
+    let Some(Jump { origin, destination }) = lab.why.jump.or(turning_point_jump) else {
         return false;
     };
     if lab.session().position().moves != destination {
@@ -370,7 +394,7 @@ pub(super) fn jump_back(state: &mut State) -> bool {
     if let Some(search) = lab.remedy_search_mut() {
         search.jumped = None;
     }
-    lab.why.jump_origin = None;
+    lab.why.jump = None;
     lab.seek(Seek::Moves(origin));
     lab.refresh();
 
@@ -388,6 +412,8 @@ pub(crate) fn rerun_with_fix(state: &mut State) {
         return what_if::open_changed_run(state, fixed_run, &message);
     }
 
+    // If there is nothing to fix, or the search for this moment has ended without a fix, show the
+    // standard defence instead.
     let needs_no_search =
         lab.has_nothing_to_fix() || (lab.remedy_search().is_some() && lab.is_explained_here());
     if needs_no_search && !lab.awaits_fix() {

@@ -1,5 +1,10 @@
 //! Opens and closes boards (full-screen pages such as the taxonomy or the tolerance table), and
 //! carries out what they ask the application to do.
+//!
+//! The taxonomy lists the failure classes. The tolerance table, the lattice and the mechanism
+//! effects (`Remedies`) compute their results, so `State` keeps them while they are closed. Each of
+//! these three holds its `opener`, the board to return to. `Switches` lists the open run's
+//! mechanisms.
 
 use crate::lab::{RunCommand, Session};
 use crate::mechanisms;
@@ -132,7 +137,8 @@ fn open_cluster_and_inject(state: &mut State, injection: Action) {
     state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
     app::update(state, injection);
 
-    // The same key brings this run back, so trying the next class loses nothing.
+    // The same key recreates this run, so mark it as saved. Trying the next class then needs no
+    // confirmation.
     if let Some(lab) = &mut state.lab {
         lab.mark_saved();
     }
@@ -148,6 +154,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     match board.handle(command, switches) {
         None if is_board_command => app::keys::refuse(state),
         None => {
+            // These commands open something else, which the board would cover.
             if let Command::Action(Action::Home | Action::Listed(_) | Action::Term(_)) = command {
                 leave(state);
             }

@@ -1,4 +1,8 @@
 //! Opens what is chosen on the home screen.
+//!
+//! The entries of all its pages are in one list, and `home.selected` is an index into that list. So
+//! selecting an entry of another page also opens that page. An entry that replaces the open run
+//! goes through `discard_run` or `replace_screens`, which ask first if work would be lost.
 
 use super::{load_user_lessons, navigate_talk, on_call, palette_keys, short_path};
 use crate::design::{self, records};
@@ -51,8 +55,7 @@ fn saved_practice(options: &Options) -> Practice {
         .collect();
 
     let (history, _) = saved_history(options);
-    let (_, case_count) = history.recent(usize::MAX);
-    Practice { cases: case_count, briefs: passed_briefs }
+    Practice { cases: history.recent(usize::MAX).played, briefs: passed_briefs }
 }
 
 fn selected_index(state: &State) -> usize {
@@ -103,9 +106,10 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     let entries = entries(&state.context());
     let Some(entry) = entries.get(index) else { return };
 
-    // After the lab, the user returns to the entry that resumes it.
+    // Decide what is selected afterwards. For a page, that is one of its entries, or `None` if it
+    // is empty. After the lab it is the first entry, which resumes the run.
     let next_selection = match entry.target {
-        Target::Page(page) => home::first_of(page, &entries),
+        Target::Page(page) => home::initial_selection(page, &entries),
         Target::Choice(Choice::FirstRun | Choice::Return(_)) | Target::EndTalk => Some(0),
         _ => Some(index),
     };
@@ -147,7 +151,7 @@ fn open_protocol(state: &mut State, name: &str) {
 /// Opens the brief with this index, or else the list of briefs.
 fn open_design(state: &mut State, brief_index: Option<usize>) {
     let brief = brief_index.map(|index| &design::all()[index]);
-    // The designs that are begun stay open.
+    // If the designer is open already, its unsaved designs are kept, so there is no need to ask.
     let is_designer_open = state.lab.is_none() && state.app().top_as::<Designer>().is_some();
     if is_designer_open {
         super::design::open(state, brief);
@@ -166,7 +170,7 @@ fn end_talk(state: &mut State) {
 pub(in crate::tui::app) fn show_practice(state: &mut State) {
     state.place = OpenScreen::Home;
     list(state);
-    select(state, home::first_of(Page::Practice, &entries(&state.context())));
+    select(state, home::initial_selection(Page::Practice, &entries(&state.context())));
 }
 
 /// Opens a lesson or scenario from the home screen's list.
@@ -197,7 +201,7 @@ fn go_deeper(state: &mut State) {
     let entries = entries(&state.context());
     let selected = &entries[home::selected(&state.home, &entries)];
     let first_child = match selected.target {
-        Target::Page(page) => home::first_of(page, &entries),
+        Target::Page(page) => home::initial_selection(page, &entries),
         _ => home::exercises(&state.home, &entries),
     };
     select(state, first_child);

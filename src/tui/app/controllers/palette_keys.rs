@@ -1,4 +1,8 @@
 //! Passes keys to the search palette and runs the chosen action.
+//!
+//! The user can type three things: a query, a setting such as `nodes=4`, which opens a comparison,
+//! or a *sentence* of manual mode such as `crash n1`. A query finds commands and *places*, which
+//! are the entries of the home screen.
 
 use tui_input::Input;
 
@@ -11,7 +15,8 @@ use crate::tui::lab::setting_form::Entry;
 use crate::tui::overlays::palette;
 use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
 
-/// Closes the search palette and performs the action of its result at `index`.
+/// Handles Enter or a click on the result at `index`: submits or completes a setting, carries out a
+/// sentence, opens a place, or performs a command.
 pub(crate) fn choose(state: &mut State, index: usize) {
     let Some(Overlay::Palette(palette)) = state.overlay() else { return };
     let text = palette.input.value().to_owned();
@@ -44,7 +49,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     app::perform(state, command);
 }
 
-/// Carries out a sentence of manual mode. A wrong sentence stays, with its error beneath it.
+/// Carries out a sentence of manual mode. If it is invalid, the palette stays open with the error.
 fn submit_sentence(state: &mut State, text: &str) {
     let is_valid = state.lab.as_ref().is_some_and(|lab| lab.read_sentence(text).is_ok());
     if is_valid {
@@ -64,6 +69,7 @@ pub(crate) fn open(state: &mut State, text: &str) {
     update_results(state);
 }
 
+/// Caches the home screen's entries for the open search.
 pub(super) fn list_places(state: &mut State) {
     state.app_mut().places = Some(places::all(&state.context()));
 }
@@ -99,7 +105,7 @@ fn update_results(state: &mut State) {
 
 /// Gives the typed setting to the form, and returns the settings that match it.
 fn update_setting_form(state: &mut State, entry: &Entry<'_>) -> Vec<Item> {
-    // Another program may have opened the search.
+    // A user of the library may have opened the palette without `open`, which creates the form.
     if state.app().settings.is_none() {
         state.app_mut().settings = Some(what_if::setting_form(state));
     }

@@ -1,4 +1,11 @@
 //! Handles keys in a prompt and applies the answer.
+//!
+//! `handle_key` dispatches on the kind of prompt:
+//!
+//! - `Variant`: the menu of a failure class's faults, such as the kinds of partition.
+//! - `Text`: a time, a seed, the reason for an answer, or a talk's vote counts (`Ask::Hands`).
+//! - `Branch` and `Other`: the lists of the run's branches and of comparisons.
+//! - `Leave`: the confirmation before unsaved work is lost.
 
 use super::{drive_lesson, manual, navigate_talk, what_if};
 use crate::lab::Session;
@@ -98,6 +105,7 @@ fn handle_text_key(state: &mut State, key: Key) {
     };
     let question = *ask;
     match key.code {
+        // The lesson is waiting for a reason, so Esc gives an empty one.
         Code::Esc if question == Ask::Reason => submit(state, question, ""),
         Code::Esc => state.clear_overlay(),
         Code::Enter => {

@@ -1,12 +1,17 @@
 //! Runs a spaced-repetition review: asks a question on each lesson that is due.
+//!
+//! `open` queues the topics that are due, and each question runs as a small exercise.
+//! `finish_question` saves the result, which schedules the topic's next review, and opens the next
+//! question or the summary.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use super::shown_exercise_mut;
+use crate::lessons::review_plan::ScheduleId;
 use crate::lessons::{LESSONS, LessonProgress, Tutor, review_plan};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::{LessonController, Review};
+use crate::tui::lab::lesson_controller::{LessonController, Review, ReviewAnswer};
 use crate::tui::results::ReviewResult;
 
 fn saved_progress(state: &mut State) -> BTreeMap<String, LessonProgress> {
@@ -34,9 +39,11 @@ pub(crate) fn open(state: &mut State) {
 
 /// Asks the next question, or ends the review.
 fn next_question(state: &mut State, mut review: Review) {
+    // Derive the questions' seeds from the date, so that they vary from day to day.
     let turn = u64::from((state.options.today)() % 1_000);
     while let Some(topic) = review.remaining.pop_front() {
         review.number += 1;
+        // Skip a question that no longer exists.
         if let Some((tutor, session)) = Tutor::review(review_plan::bank(), topic.question, turn) {
             let mut lab = Lab::new(session, "review".to_owned());
             lab.guide = Some(Box::new(LessonController::review(topic, tutor, review)));
@@ -59,11 +66,11 @@ pub(crate) fn finish_question(state: &mut State) {
     let Some(exercise) = shown_exercise_mut(state) else { return };
     let Some((topic, mut review)) = exercise.review.take() else { return };
     let is_right = exercise.answered_correctly(topic.question);
-    review.results.push((topic.lesson, is_right));
+    review.results.push(ReviewAnswer { lesson: topic.lesson, is_right });
 
-    for (lesson, step) in topic.schedules() {
+    for ScheduleId { lesson, key } in topic.schedules() {
         let mut progress = state.progress(lesson);
-        progress.reviewed(step, is_right, (state.options.today)());
+        progress.reviewed(key, is_right, (state.options.today)());
         if let Err(reason) = (state.options.keep)(lesson, &progress) {
             state.say(reason);
         }

@@ -1,4 +1,7 @@
 //! Opens the stops of the 30-minute path.
+//!
+//! The path is a short route through the course: the first lesson, a page on each failure class,
+//! and the last lesson. A *stop* is a position on it.
 
 use super::drive_lesson;
 use crate::lessons::short_path::{FIRST_LESSON, LAST_LESSON, PROGRESS_NAME, Stop};
@@ -9,11 +12,12 @@ use crate::tui::course::LessonScreen;
 /// Goes to where the learner has left the path. One that is finished starts again.
 pub(super) fn resume(state: &mut State) {
     match Stop::current(&|name| state.options.saved(name)) {
-        Stop::Rest(_) => open(state, Stop::FirstLesson),
+        Stop::AfterPath(_) => open(state, Stop::FirstLesson),
         stop => open(state, stop),
     }
 }
 
+/// Opens a stop. If it is on the path, saves it as the position to resume from.
 pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
     match stop {
         Stop::FirstLesson => open_lesson(state, FIRST_LESSON, Stop::Class(0)),
@@ -22,7 +26,7 @@ pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
             let next = Stop::after_path(&|name| state.options.saved(name));
             open_lesson(state, LAST_LESSON, next);
         }
-        Stop::Rest(name) => return drive_lesson::open(state, name),
+        Stop::AfterPath(name) => return drive_lesson::open(state, name),
     }
 
     if let Err(reason) = (state.options.keep)(PROGRESS_NAME, &stop.progress()) {
@@ -31,6 +35,7 @@ pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
     state.home.listed = None;
 }
 
+/// Opens a lesson, and makes its end lead to the stop `next` on the path.
 fn open_lesson(state: &mut State, name: &str, next: Stop) {
     drive_lesson::open(state, name);
     // The learner may have stopped waiting for the lesson to open.

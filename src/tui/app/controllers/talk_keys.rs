@@ -1,4 +1,8 @@
 //! Decides whether a key press during a talk controls the talk, or goes to the run or an overlay.
+//!
+//! Many keys have a meaning in both, such as the arrows. The talk generally gets them while it is
+//! *uncovered*: its run is *on script* (unchanged by the speaker), with nothing opened over it. At
+//! a question, digits are the audience's vote counts (`Ask::Hands`), and must not inject faults.
 
 use super::navigate_talk::{
     is_at_question, is_on_script, is_playing_to_stop, is_uncovered, is_vote_prompt_open,
@@ -92,6 +96,7 @@ pub(crate) fn paste(state: &mut State, text: &str) -> bool {
 /// Returns whether `key` should perform the talk action `action` now, instead of its usual
 /// function.
 fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
+    // The vote prompt keeps only the keys that are needed to enter counts.
     if is_vote_prompt_open(state) {
         let is_prompt_key = matches!(
             key.code,
@@ -100,6 +105,7 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
         return !is_prompt_key;
     }
 
+    // Other prompts and text fields keep all keys but those of a presentation remote.
     if state.has_text_input() || matches!(state.overlay(), Some(Overlay::Prompt(_))) {
         let is_on_presentation_remote =
             matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));

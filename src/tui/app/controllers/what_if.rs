@@ -1,4 +1,11 @@
 //! Opens a comparison from the menu or from a typed setting, and goes on in its other run.
+//!
+//! A *comparison* shows the open run beside a variant of it, without a fault or with a setting
+//! changed. If the change is a number, a `Dial` holds that number, and the user can nudge it up or
+//! down.
+//!
+//! An incident (the replay of a real outage) is instead replaced by its changed run. The changed
+//! run keeps the *earlier* one, to which Esc returns.
 
 use super::{navigate_talk, open_explanation, palette_keys};
 use crate::causes::RunVariant;
@@ -20,7 +27,8 @@ pub(crate) fn open_menu(state: &mut State) {
     let Some(lab) = &state.lab else { return };
     let (groups, items): (Vec<_>, Vec<_>) = lab.comparisons().into_iter().unzip();
 
-    // Enter alone takes the hint's suggestion, or else shows what the latest fault has done.
+    // Preselect the first row if it is a suggested comparison. Otherwise preselect the first row
+    // that removes a fault, so that Enter shows what that fault has done.
     let first_removal = items.iter().position(|row| removes_fault(lab, row, state.is_presenting()));
     let selected = match first_removal {
         Some(index) if !lab.has_suggested_comparison() => index,
@@ -37,9 +45,10 @@ fn removes_fault(lab: &Lab, row: &RunVariant, is_presenting: bool) -> bool {
     if !is_presenting {
         return true;
     }
-    // A slide may have held single messages, which are no faults to its audience.
+    // A slide's script may drop or hold single messages. Those count as faults internally, but not
+    // to the audience.
     let is_scripted =
-        lab.faults.iter().any(|(fault, _)| fault.id == *id && fault.spec.sentence().is_some());
+        lab.faults.iter().any(|(fault, _)| fault.id == *id && fault.spec.script_step().is_some());
     !is_scripted
 }
 
@@ -55,7 +64,8 @@ pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, index: usize) {
     let Some(lab) = &mut state.lab else { return };
     let Some(variant) = items.get(index) else { return state.say(GONE) };
     match lab.open_comparison(variant) {
-        // The slide comes back unchanged, so nothing is lost if its run goes on.
+        // In a talk, play a run whose clock is stopped. Nothing is lost, since the slide can be
+        // restored.
         Some(()) => lab.running |= is_presenting && lab.is_in_manual_mode(),
         None => state.say(GONE),
     }
@@ -63,7 +73,7 @@ pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, index: usize) {
 
 /// Makes the number of the open comparison smaller or larger.
 pub(crate) fn nudge(state: &mut State, direction: Direction) {
-    if let Some(dial) = state.lab.as_deref().and_then(Lab::dial).cloned() {
+    if let Some(dial) = state.lab.as_deref().and_then(Lab::compared_number).cloned() {
         turn_dial(state, &dial, direction);
     }
 }
@@ -114,6 +124,7 @@ fn reopen_incident_with(state: &mut State, dial: Dial) {
 
 fn compare_with(state: &mut State, dial: Dial) {
     let Some(lab) = &mut state.lab else { return };
+    // The dial's partner is a second setting that must change too for the new value to be valid.
     let partner_note =
         dial.partner.as_ref().map(|partner| format!("{} also needs {partner}.", dial.setting()));
     let is_opened = lab.compare_dial(dial).is_some();
@@ -166,7 +177,8 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
         return open_changed_run(state, changed, "This run has your settings.");
     }
     match lab.compare_settings(&form.settings, entry.all) {
-        // Only playing a script shows whether its lines still fit.
+        // Play a run whose clock is stopped if it is in a talk or follows a script. Only playing
+        // shows whether the script's lines still apply under the new settings.
         Some(()) => {
             lab.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script());
         }
@@ -198,7 +210,8 @@ pub(crate) fn repair(state: &mut State) {
             let is_parked = lab.incident.is_parked();
             let Some(repaired) = lab.repaired(offer) else { return };
             replace_run(state, repaired);
-            // The walkthrough says so itself.
+            // The incident's own screen reports the repair. A toast is needed only if the user has
+            // left that screen for the lab (the incident is parked).
             if is_parked {
                 state.say(message);
             }
@@ -209,8 +222,8 @@ pub(crate) fn repair(state: &mut State) {
     }
 }
 
-/// Opens a changed copy of the run. Returns whether the earlier one is kept: in a talk, the way
-/// back leads to the slide.
+/// Opens a changed copy of the run. Returns whether the earlier run is kept. In a talk it is not,
+/// because Esc returns to the slide.
 fn replace_run(state: &mut State, changed: Lab) -> bool {
     let earlier = state.lab.take();
     state.open_run(changed);

@@ -115,7 +115,9 @@ fn the_first_minute_has_no_traps() {
     run.press("6");
     let screen = run.screen((80, 24));
     assert!((1..=5).all(|node| screen.contains(&format!("n{node} "))), "{screen}");
-    [Code::Down, Code::Enter].into_iter().for_each(|key| _ = input(&mut run.state, key));
+    for key in [Code::Down, Code::Enter] {
+        _ = input(&mut run.state, key);
+    }
     let (fault, _) = run.lab().faults.last().expect("a fault");
     assert_eq!(
         crate::faults::variant(&fault.spec).name,

@@ -8,7 +8,7 @@ use super::stage::Screen;
 use super::{Run, SCENARIOS, Tally, default_variants};
 use crate::lab::Session;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, travelling};
-use crate::narration::shots::{Topic, Turn};
+use crate::narration::shots::{Topic, TurningPointKind};
 use crate::share::share;
 use crate::sim::{Address, EventId, EventKind, Instant, Record, Span};
 use crate::tui::overview::headline::{Headline, topic};
@@ -129,7 +129,11 @@ fn check_labels(run: &Run<'_>) -> usize {
     for path in travelling(session, &lab.scene, since) {
         let is_open = !matches!(path.end, End::Arrived { .. })
             && topic.is_some_and(|it| is_about(session, &path, it));
-        let names = session.message_name(path.sent).unwrap_or_default().join(" ");
+        let names = session
+            .message_name(path.sent)
+            .map(|label| [label.full, label.short])
+            .unwrap_or_default()
+            .join(" ");
         for word in words(&names) {
             let label = (
                 names.clone(),
@@ -165,7 +169,7 @@ fn watch(run: &mut Run<'_>, seconds: usize) -> f64 {
             {
                 assert_eq!(followed, shown, "{}\n{}", run.name, Screen::of(run, USUAL).text());
             }
-            [Headline::shown(it).says.concat(), topic::told(it).unwrap_or_default()]
+            [Headline::shown(it).says.concat(), topic::sentence(it).unwrap_or_default()]
         }));
         labelled.extend((frame % 3 == 0).then(|| check_labels(run) > 0));
     }
@@ -371,12 +375,12 @@ fn outcome_senders(run: &mut Run<'_>, seconds: usize) -> BTreeSet<Address> {
         run.play_frame();
         senders.extend(run.summary(|it| {
             let (report, session) = (it.focus?.report()?, it.moment.session);
-            let (Turn::Concludes { commits }, Topic::Request(client, serial)) =
+            let (TurningPointKind::Concludes { commits }, Topic::Request(client, serial)) =
                 (report.turn, it.shot()?.topic())
             else {
                 return None;
             };
-            let (sender, text) = (report.told_by?, topic::told(it)?);
+            let (sender, text) = (report.outcome_sender?, topic::sentence(it)?);
             let mut informed = BTreeSet::from([sender]);
             for record in (0..session.next_record().0).filter_map(|id| session.record(EventId(id)))
             {
@@ -388,7 +392,7 @@ fn outcome_senders(run: &mut Run<'_>, seconds: usize) -> BTreeSet<Address> {
                     informed.extend(record.who);
                 }
             }
-            assert!(report.who.iter().all(|it| informed.contains(it)), "{}: {text}", run.name);
+            assert!(report.nodes.iter().all(|it| informed.contains(it)), "{}: {text}", run.name);
             assert!(text.contains(&sender.to_string()), "{}: {text}", run.name);
             Some(sender)
         }));

@@ -64,7 +64,7 @@ impl Frame {
         let is_merged = faults.contains(&format!("{} faults", run.faults.len()));
         let has_lane = |id| is_merged || faults.contains(&format!(" f{id} "));
         found.unless((1..=run.faults.len()).all(has_lane), "each fault is drawn or counted");
-        let names = run.error_lanes().into_iter().map(|lane| text::error(run, &lane.what).name);
+        let names = run.error_lanes().into_iter().map(|lane| text::error(run, &lane.subject).name);
         let names: BTreeSet<String> = names.collect();
         let hidden = names.iter().filter(|name| !errors.contains(&name.to_lowercase())).count();
         let counts =

@@ -37,7 +37,7 @@ use crate::sim::rng::mix;
 use crate::sim::{Address, Span};
 use crate::tui::input::action::{self, Action};
 use crate::tui::lab::Lab;
-use crate::tui::overview::focus::Stage;
+use crate::tui::overview::focus::Progress;
 use crate::tui::screen_context::startup_options::{Options, Start};
 use crate::tui::views::view_inputs::Selection;
 
@@ -184,7 +184,7 @@ impl<'a> Run<'a> {
         claims::check(&run, &self.witness, &mut on_overview);
         overview.check_overview(&run, &self.witness, &mut on_overview);
         // A walkthrough has words of its own, which `walkthroughs` holds to its verdict.
-        if matches!(stage, None | Some(Stage::Waiting)) {
+        if matches!(stage, None | Some(Progress::Waiting)) {
             overview.check_headline(&run, &mut on_overview);
         }
         details.check_details(&run, &mut on_details);

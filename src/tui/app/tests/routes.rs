@@ -1,11 +1,13 @@
 //! Reaches one moment by different keys. What is shown there must not depend on the route.
 
 use super::frame::Frame;
-use super::{Run, SCENARIOS, Tally, all_variants, default_variants};
+use super::stage::Screen;
+use super::{Run, SCENARIOS, Tally, default_variants};
 use crate::causes::Confirmed;
 use crate::causes::attribution::Blame;
 use crate::lab::Seek;
 use crate::lab::assessment::Assessment;
+use crate::lab::scenario::builtin;
 use crate::oracles::client_harm::Harm;
 use crate::share::share;
 use crate::sim::rng::mix;
@@ -168,7 +170,7 @@ fn no_failure_leaves_the_lanes() {
             let assessment = Assessment::of(run.lab().session());
             let lanes = assessment.failure_lanes();
             let found: Vec<_> =
-                lanes.iter().filter_map(|it| Some(it.what.finding()?.property)).collect();
+                lanes.iter().filter_map(|it| Some(it.subject.finding()?.property)).collect();
             assert!(seen.iter().all(|it| found.contains(it)), "{name}: {seen:?}, then {found:?}");
             kept += seen.len();
             seen = found;
@@ -225,14 +227,29 @@ fn rewinding_forgets_a_failover_that_lies_ahead() {
 
 #[test]
 fn a_participant_whose_vote_is_not_on_disk_is_not_in_doubt() {
-    let frozen = all_variants().into_iter().find(|it| it.name == "frozen disk").expect("a variant");
+    // The disk freezes before the first vote, because a vote on disk would leave n3 in doubt.
+    let frozen_disk = r#"faults: [(id: "disk", at: "0s", fault: FrozenDisk(node: n3))], expect:"#;
     for name in ["two-phase-commit-steady", "three-phase-commit-steady"] {
+        let scenario = builtin::find(name).expect("a scenario").replace("expect:", frozen_disk);
         let mut tally = Tally::default();
-        let mut run = Run::open(name, 1, &mut tally);
-        run.lab().aim = Selection::Member(Address::Node(3));
-        run.inject(frozen, 0);
-        run.advance(2_000);
-        let text = Frame::of(&run.state, (120, 36)).text();
-        assert!(text.contains("saving vote"), "{text}");
+        let mut run = Run::of_text(name, &scenario, 1, &mut tally);
+
+        let mut has_shown_both_states = false;
+        for _ in 0..6 {
+            run.advance(50);
+            let screen = Screen::of(&run, (120, 36));
+            let text = screen.text();
+            let healthy_card = screen.text_in(screen.card(Address::Node(2)));
+            let frozen_card = screen.text_in(screen.card(Address::Node(3)));
+
+            assert!(!frozen_card.contains("in doubt"), "{text}");
+            assert!(!text.contains("n3 is in doubt"), "{text}");
+            if let Some(caption) = text.lines().find(|line| line.contains("this decision")) {
+                assert!(!caption.contains("n3,") && !caption.contains("n3 a"), "{text}");
+                has_shown_both_states |=
+                    healthy_card.contains("in doubt") && frozen_card.contains("saving vote");
+            }
+        }
+        assert!(has_shown_both_states, "{name}");
     }
 }

@@ -120,7 +120,9 @@ fn check_all(variants: &[&'static Variant]) {
         let mut run = Run::open(name, 1, &mut tally);
         if run.lab().scene.nodes.len() <= 7 && run.inject(variant, 0) {
             run.advance(613);
-            [(80, 24), USUAL].into_iter().for_each(|size| check_cards(&run, size));
+            for size in [(80, 24), USUAL] {
+                check_cards(&run, size);
+            }
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::sim::{
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::Phase;
-use crate::tui::overview::focus::Stage;
+use crate::tui::overview::focus::Progress;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::{Options, Start, State, app};
 
@@ -57,7 +57,7 @@ fn told_violation(lab: &Lab) -> Option<Finding> {
     let standing = &session.active_findings();
     let run = RunView { session, scene, standing, faults: &session.faults(), chains: &[] };
     let told = lab.summary(&run).narration?;
-    let Stage::Events(count @ 1..) = told.stage else { return None };
+    let Progress::Events(count @ 1..) = told.stage else { return None };
     match &told.walkthrough.events[count - 1].fact {
         Fact::Violates(finding) => Some((**finding).clone()),
         _ => None,

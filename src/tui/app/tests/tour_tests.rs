@@ -5,7 +5,7 @@ use super::witness::Witness;
 use super::{Run, SCENARIOS, Tally};
 use crate::lab::scenario::builtin;
 use crate::lab::{Replay, RunCommand, Seek, Session, read_scenario};
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::oracles::Signal;
 use crate::share::share;
 use crate::sim::{
@@ -252,7 +252,7 @@ fn every_protocol_has_lab_experiments_that_its_cluster_accepts() {
             read_scenario(&name, builtin::find(&name).expect("built in")).expect("valid"),
             1,
         );
-        let tour = Tour::offered(&session).expect(entry.name);
+        let tour = ProtocolExperiments::offered(&session).expect(entry.name);
         assert!(entry.judged.contains(&&*tour.guarantee), "{name}");
         for it in tour.lab_experiments() {
             assert!(
@@ -313,7 +313,7 @@ fn what_a_setting_prevents_is_not_told() {
     ];
     for (name, switch, on) in share(cases.to_vec()) {
         let mut run = Run::open(name, 1, &mut tally);
-        let tour = Tour::of(run.lab().session()).expect("a tour");
+        let tour = ProtocolExperiments::of(run.lab().session()).expect("a tour");
         run.lab().apply(RunCommand::Set { switch: switch.to_owned(), on });
         run.advance(500);
         let fault = if on { &tour.beyond } else { &tour.within }.fault.clone();
@@ -404,7 +404,8 @@ fn the_menu_of_protocols_has_both_faults_of_each_in_its_row() {
     run.press("P");
     let text = Screen::of(&run, SMALL).text().to_lowercase();
     for entry in builtin::clusters() {
-        let [within, beyond] = Tour::find(entry.name).expect("a tour").lab_experiments();
+        let [within, beyond] =
+            ProtocolExperiments::find(entry.name).expect("a tour").lab_experiments();
         let cells = [
             format!("│{}  ", entry.display_name()),
             format!(" {}  ", within.summary),

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::lab::Session;
-use crate::lab::assessment::Occasion;
+use crate::lab::assessment::FaultChange;
 use crate::sim::{
     Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, Op,
     Outcome, ProcessState, ProtocolEvent, Record, Role, Slot, Span,
@@ -94,7 +94,7 @@ impl Witness {
             fault.is_blamed &= fault.has_acted;
             fault.has_alert &= fault.has_acted;
         }
-        self.latest = Occasion::latest(session).map(|occasion| occasion.fault.id);
+        self.latest = FaultChange::latest(session).map(|occasion| occasion.fault.id);
         (self.next, self.now) = (session.next_record().0, session.clock());
     }
 

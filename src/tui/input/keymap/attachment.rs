@@ -1,12 +1,14 @@
 //! A private value that a `Keymap` carries for the `State` that owns it.
 //!
-//! `State` is released and all its fields are public, so it cannot get a field for the `App`. The
-//! keymap is the only part of it that has private fields and lasts as long as it does.
+//! `State` is public and so are all its fields, so a new field for the private `App` would break
+//! other crates. `App` is stored inside the keymap instead, because that is the only field of
+//! `State` that has private fields of its own and lives as long as the `State`.
 
 use std::any::Any;
 use std::panic::AssertUnwindSafe;
 
-// A panic ends the program, and `Keymap` was released as unwind safe.
+// `Keymap` is public and must stay unwind safe. Asserting that is harmless, because a panic ends
+// the program.
 #[derive(Debug, Default)]
 pub(crate) struct Attachment(AssertUnwindSafe<Option<Box<dyn Any + Send + Sync>>>);
 
@@ -21,7 +23,7 @@ impl Attachment {
     }
 }
 
-/// A copy of a keymap belongs to no `State`.
+/// A clone is empty, because a copy of a keymap belongs to no `State`.
 impl Clone for Attachment {
     fn clone(&self) -> Attachment {
         Attachment::default()

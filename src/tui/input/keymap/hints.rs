@@ -4,6 +4,7 @@ use super::Keymap;
 use super::key_names::{join, spell_arrow};
 use crate::tui::input::command::{Command, Scope};
 
+/// A keymap, as seen from one screen.
 #[derive(Clone, Copy)]
 pub(crate) struct Hints<'a> {
     pub(super) keymap: &'a Keymap,
@@ -11,26 +12,31 @@ pub(crate) struct Hints<'a> {
 }
 
 impl Hints<'_> {
-    /// Lists the display names of a command's keys: on this screen, or else on its first.
+    /// Lists the display names of a command's keys on this screen. If the command does not apply
+    /// here, it lists those on the first screen where it does.
     pub fn names(self, command: Command) -> impl Iterator<Item = String> {
         let scope = if command.applies_in(self.scope) {
             self.scope
         } else {
             command.definition().scopes[0]
         };
-        let here = || self.keymap.bindings.iter().filter(|it| it.scope == scope);
-        // The key of a former command is named only if a keymap has left the command no other.
-        let has_own = here().any(|it| it.command == command);
-        let is_named = move |it: Command| if has_own { it } else { it.current() } == command;
-        let bindings = self.keymap.bindings.iter();
-        let bindings = bindings.filter(move |it| it.scope == scope && is_named(it.command));
-        bindings.map(move |binding| self.keymap.display(binding.key))
+        let in_scope = self.keymap.bindings.iter().filter(move |binding| binding.scope == scope);
+
+        // A command may also have an alias from an earlier release (`Former`), which `current` maps
+        // back to it. List the alias's keys only if the command has no key of its own.
+        let has_own_key = in_scope.clone().any(|binding| binding.command == command);
+        in_scope
+            .filter(move |binding| {
+                let bound = if has_own_key { binding.command } else { binding.command.current() };
+                bound == command
+            })
+            .map(move |binding| self.keymap.display(binding.key))
     }
 
     /// Returns the display name of a command's first key, or an empty string if it is unbound.
     pub fn name(self, command: impl Into<Command>) -> String {
         let command = command.into();
-        // A frame names dozens of keys, and nearly all are bound on its own screen.
+        // A fast path: each frame names dozens of keys, and nearly all are bound on this screen.
         for binding in &self.keymap.bindings {
             if binding.scope == self.scope && binding.command == command {
                 return self.keymap.display(binding.key);

@@ -1,5 +1,7 @@
 //! Normalises, parses and formats keys with their modifiers.
 
+use itertools::Itertools;
+
 use crate::tui::input::{Code, Key, Modifiers};
 
 /// The unshifted digit row, from 1 to 0, on the French, Belgian, Czech, Slovak and Lithuanian
@@ -18,9 +20,9 @@ const FUNCTION_KEYS: u8 = 24;
 pub(super) fn normalize(key: Key) -> Key {
     match key.code {
         Code::Char('\r' | '\n') => Key { code: Code::Enter, ..key },
-        Code::Char(c) => {
-            let upper = c.to_uppercase().next().filter(|_| key.held.shift);
-            Key { code: Code::Char(upper.unwrap_or(c)), held: key.held.without_shift() }
+        Code::Char(c) if key.held.shift => {
+            let upper = c.to_uppercase().next().unwrap_or(c);
+            Key { code: Code::Char(upper), held: key.held.without_shift() }
         }
         _ => key,
     }
@@ -29,35 +31,43 @@ pub(super) fn normalize(key: Key) -> Key {
 /// Parses a key name in a common notation or as displayed on screen: `a`, `Space`, `ctrl-r`,
 /// `Ctrl+R`, `←`.
 pub fn parse(text: &str) -> Option<Key> {
-    let (mut name, mut held) = (text, Modifiers::NONE);
-    while let Some((before, after)) = name.split_once(['-', '+'])
-        && !after.is_empty()
+    let mut name = text;
+    let mut held = Modifiers::NONE;
+    // Strip each modifier. A `-` or `+` with nothing after it is the key itself, as in `ctrl-+`.
+    while let Some((modifier, remainder)) = name.split_once(['-', '+'])
+        && !remainder.is_empty()
     {
-        match before.to_lowercase().as_str() {
+        match modifier.to_lowercase().as_str() {
             "ctrl" | "control" => held.control = true,
             "alt" => held.alt = true,
             "shift" => held.shift = true,
             "cmd" => held.command = true,
             _ => return None,
         }
-        name = after;
+        name = remainder;
     }
-    let mut characters = name.chars();
-    let code = match (characters.next()?, characters.next()) {
-        ('←', None) => Code::Left,
-        ('→', None) => Code::Right,
-        ('↑', None) => Code::Up,
-        ('↓', None) => Code::Down,
-        (c, None) if c.is_control() || c == ' ' => return None,
-        (c, None) if held == Modifiers::NONE => Code::Char(c),
-        (c, None) => Code::Char(c.to_lowercase().next().unwrap_or(c)),
-        _ => {
-            let name = name.to_lowercase();
-            held.shift |= name == "backtab";
-            key_by_name(&name)?
-        }
+
+    let code = if let Ok(character) = name.chars().exactly_one() {
+        key_by_character(character, held)?
+    } else {
+        let name = name.to_lowercase();
+        held.shift |= name == "backtab";
+        key_by_name(&name)?
     };
     Some(normalize(Key { code, held }))
+}
+
+/// Returns the key that one character names. After a modifier, as in `Ctrl-R`, its case is ignored.
+fn key_by_character(character: char, held: Modifiers) -> Option<Code> {
+    Some(match character {
+        '←' => Code::Left,
+        '→' => Code::Right,
+        '↑' => Code::Up,
+        '↓' => Code::Down,
+        _ if character.is_control() || character == ' ' => return None,
+        _ if held == Modifiers::NONE => Code::Char(character),
+        _ => Code::Char(character.to_lowercase().next().unwrap_or(character)),
+    })
 }
 
 /// Returns the key with a lower-case name such as `esc`, `pageup` or `f5`.
@@ -79,11 +89,19 @@ fn key_by_name(name: &str) -> Option<Code> {
         "ins" | "insert" => Code::Insert,
         "space" => Code::Char(' '),
         "hyphen" | "minus" => Code::Char('-'),
-        _ => {
-            let number = name.strip_prefix('f').filter(|number| !number.starts_with(['0', '+']))?;
-            Code::F(number.parse().ok().filter(|number| (1..=FUNCTION_KEYS).contains(number))?)
-        }
+        _ => return function_key(name),
     })
+}
+
+/// Parses `f1` to `f24`.
+fn function_key(name: &str) -> Option<Code> {
+    let digits = name.strip_prefix('f')?;
+    // `parse` would accept `f01` and `f+1`.
+    if digits.starts_with(['0', '+']) {
+        return None;
+    }
+    let number = digits.parse().ok()?;
+    (1..=FUNCTION_KEYS).contains(&number).then_some(Code::F(number))
 }
 
 /// Formats a key for display: `Space`, `Ctrl-p`, `Shift-Tab`, `←`.
@@ -100,14 +118,11 @@ pub(super) fn display_name(Key { code, held }: Key) -> String {
         Code::F(number) => format!("F{number}"),
         code => format!("{code:?}"),
     };
-    let held = [
-        (held.control, "Ctrl-"),
-        (held.alt, "Alt-"),
-        (held.shift, "Shift-"),
-        (held.command, "Cmd-"),
-    ];
-    let held = held.iter().filter(|(is_held, _)| *is_held);
-    held.map(|(_, word)| *word).chain([name.as_str()]).collect()
+    let control = if held.control { "Ctrl-" } else { "" };
+    let alt = if held.alt { "Alt-" } else { "" };
+    let shift = if held.shift { "Shift-" } else { "" };
+    let command = if held.command { "Cmd-" } else { "" };
+    [control, alt, shift, command, &name].concat()
 }
 
 const ARROWS: [(&str, &str); 4] = [("←", "Left"), ("→", "Right"), ("↑", "Up"), ("↓", "Down")];
@@ -119,34 +134,50 @@ pub(super) fn spell_arrow(name: String) -> String {
 
 /// Joins the display names of related keys: `↑↓`, `1-9` or `k/j`.
 pub(super) fn join(names: &[String]) -> String {
-    let is_arrow = |name: &String| ARROWS.iter().any(|(arrow, _)| name == arrow);
-    let number = |name: &str| name.trim_start_matches('F').parse::<u8>().ok();
-    let counts_up = |pair: &[String]| {
-        let is_alike = pair[0].starts_with('F') == pair[1].starts_with('F');
-        is_alike && number(&pair[0]).is_some_and(|it| number(&pair[1]) == Some(it + 1))
-    };
-    match names {
-        _ if names.iter().all(is_arrow) => names.concat(),
-        [first, _, .., last] if names.windows(2).all(counts_up) => format!("{first}-{last}"),
-        _ => names.join("/"),
+    if names.iter().all(|name| is_arrow(name)) {
+        return names.concat();
     }
+    // Three or more consecutive keys become a range.
+    if let [first, _, .., last] = names
+        && names.iter().tuple_windows().all(|(name, next)| are_consecutive(name, next))
+    {
+        return format!("{first}-{last}");
+    }
+    names.join("/")
+}
+
+fn is_arrow(name: &str) -> bool {
+    ARROWS.iter().any(|(arrow, _)| name == *arrow)
+}
+
+/// Returns whether two keys are consecutive digits, or consecutive function keys.
+fn are_consecutive(name: &str, next: &str) -> bool {
+    let number_of = |name: &str| name.trim_start_matches('F').parse::<u8>().ok();
+    let is_same_kind = name.starts_with('F') == next.starts_with('F');
+    is_same_kind && number_of(name).is_some_and(|number| number_of(next) == Some(number + 1))
 }
 
 /// Maps a character to the digit on the same key, for layouts whose digit row does not produce
 /// ASCII digits.
 ///
-/// Layouts can disagree: `é` is 2 on a French keyboard and 0 on a Czech one. `row` is the index of
-/// the layout that matched last. It is tried first, and updated on a match.
-pub(super) fn digit(written: char, row: &mut usize) -> Option<char> {
-    let from = |zero: &char| char::from_digit((written as u32).checked_sub(*zero as u32)?, 10);
-    if let Some(digit) = ZEROS.iter().find_map(from) {
-        return Some(digit);
+/// Layouts can disagree: `é` is 2 on a French keyboard and 0 on a Czech one. `last_layout` is the
+/// index of the layout that matched last. It is tried first, and updated on a match.
+pub(super) fn digit(typed: char, last_layout: &mut usize) -> Option<char> {
+    for zero in ZEROS {
+        if let Some(value) = u32::from(typed).checked_sub(zero.into())
+            && let Some(digit) = char::from_digit(value, 10)
+        {
+            return Some(digit);
+        }
     }
-    let place = |row: usize| DIGIT_ROWS[row].chars().position(|c| c == written);
-    let mut rows = std::iter::once(*row).chain(0..DIGIT_ROWS.len());
-    let (found, place) = rows.find_map(|row| Some((row, place(row)?)))?;
-    *row = found;
-    "1234567890".chars().nth(place)
+
+    for layout in std::iter::once(*last_layout).chain(0..DIGIT_ROWS.len()) {
+        if let Some(position) = DIGIT_ROWS[layout].chars().position(|c| c == typed) {
+            *last_layout = layout;
+            return "1234567890".chars().nth(position);
+        }
+    }
+    None
 }
 
 #[cfg(test)]

@@ -2,8 +2,20 @@
 //!
 //! A key has one meaning in each `Scope`, so `p` can pause a run and also ping a node on call.
 //!
+//! A user's keymap file overrides the default keys. If it binds a key that is already in use, one
+//! of three things happens, so that files written for earlier releases keep working:
+//!
+//! - If the key is the default of a command that is newer than the first release, the user's
+//!   binding wins. See `is_displaced`.
+//! - If the user binds a lab action to a key that another screen has for its own command, that
+//!   screen keeps its key, and the user's binding applies elsewhere. See `yields_to`.
+//! - Otherwise the user's binding is rejected with an error.
+//!
 //! `key_names` parses and formats keys, and `parse_file` parses keymap text. Performing actions and
 //! reading the file from disk happen elsewhere.
+//!
+//! A `Scope` is a set of screens that share their keys. The *lab* is the main screen, which shows a
+//! run. An `Action` is one of the public commands, and `Command` adds the private ones.
 
 mod attachment;
 mod hints;
@@ -26,14 +38,16 @@ use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
-/// The released `Drawn` has one list for rows and keys, so keys are numbered beyond any row.
+/// Each frame records its clickable areas in `Drawn::rows`, with a number for each. A list row has
+/// its index. A key hint has this offset plus the index of its binding, so the two cannot collide.
 const FIRST_KEY: usize = 1 << 24;
 
 static DEFAULTS: LazyLock<Vec<Binding>> = LazyLock::new(|| {
     let mut bindings = Vec::new();
-    for it in Command::definitions() {
-        let keys = it.keys.iter().filter_map(|key| Some((parse(key)?, 0))).collect();
-        bindings.extend(BindingOverride { command: it.command, keys }.bindings());
+    for definition in Command::definitions() {
+        for key in definition.keys.iter().filter_map(|name| parse(name)) {
+            bindings.extend(Binding::in_all_scopes(key, definition.command));
+        }
     }
     bindings
 });
@@ -70,6 +84,7 @@ pub struct Keymap {
     digit_layout: usize,
     /// Whether arrow keys are named in words, for a screen that shows only ASCII.
     pub(crate) spells_arrows: bool,
+    /// Private data of the `State` that owns this keymap.
     pub(crate) attachment: Attachment,
 }
 
@@ -78,6 +93,15 @@ struct Binding {
     key: Key,
     command: Command,
     scope: Scope,
+}
+
+/// A key in a keymap file that another command already has.
+struct Conflict {
+    /// The index of the file's entry, and of the key within it.
+    change_index: usize,
+    key_index: usize,
+    /// The command that has the key.
+    owner: Command,
 }
 
 /// An error in a keymap file, with its position.
@@ -127,74 +151,97 @@ impl Keymap {
     /// Applies the valid bindings in a file and returns errors for the rest. An action whose listed
     /// keys are all invalid keeps its current keys.
     pub fn take(&mut self, file: &str, text: &str) -> Vec<KeysError> {
+        // Some editors begin a file with a byte order mark.
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
         let mut errors = Vec::new();
         let mut changes = file.changes(&mut errors);
-        // Report and remove conflicting keys one at a time. If an action loses all its new keys, it
-        // keeps its old ones. Those may conflict too, so search again after each removal.
-        while let Some((place, key, other)) = self.find_conflict(&changes) {
-            let change = &mut changes[place];
-            let (twice, at) = change.keys.remove(key);
-            let (twice, name) = (display_name(twice), change.command.definition().id);
-            let message = format!("the key `{twice}` is bound to `{other}` and to `{name}`");
-            errors.push(file.error_at(at, message, "one action per key"));
-            if change.keys.is_empty() {
-                changes.remove(place);
-            }
-        }
-        // Some default bindings were added after users wrote their keymaps. If the user's file
-        // binds the same key as one of these, drop the default on the screens where both apply.
-        self.bindings.retain(|&default| {
-            let mut own = changes.iter().flat_map(BindingOverride::bindings);
-            // A task takes the lab's keys too, so skipping it must not hide one of those.
-            let is_hidden = |own: Binding| {
-                default.command == Command::SkipTask
-                    && (own.scope, own.key) == (Scope::Lab, default.key)
-                    && !DEFAULTS.contains(&own)
-            };
-            !(is_newer(default.command) && own.any(|own| conflict(own, default) || is_hidden(own)))
+        self.reject_conflicts(&mut changes, &file, &mut errors);
+
+        // The file's keys replace all the old keys of each command that it names.
+        let new_bindings: Vec<Binding> =
+            changes.iter().flat_map(BindingOverride::bindings).collect();
+        self.bindings.retain(|binding| {
+            is_unchanged(binding.command, &changes) && !is_displaced(*binding, &new_bindings)
         });
-        self.bindings.retain(|binding| is_unchanged(binding.command, &changes));
-        self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));
-        self.give_way_to_screens();
+        self.bindings.extend(new_bindings);
+        self.yield_to_screens();
         errors
     }
 
-    /// Removes each binding whose key belongs to a screen, on that screen. An action that is left
-    /// without a key there gets its default back.
-    fn give_way_to_screens(&mut self) {
-        let all = self.bindings.clone();
-        let is_hidden = |own: &Binding| all.iter().any(|other| gives_way(*own, *other));
-        self.bindings.retain(|own| !is_hidden(own));
-        for hidden in all.iter().filter(|own| is_hidden(own)) {
-            let is_same = |it: &&Binding| (it.command, it.scope) == (hidden.command, hidden.scope);
-            if self.bindings.iter().any(|it| is_same(&it)) {
-                continue;
-            }
-            for default in DEFAULTS.iter().filter(is_same) {
-                if !self.bindings.iter().any(|taken| conflict(*taken, *default)) {
-                    self.bindings.push(*default);
-                }
+    /// Removes each key from `changes` that another command has, and reports it.
+    fn reject_conflicts(
+        &self,
+        changes: &mut Vec<BindingOverride>,
+        file: &File<'_>,
+        errors: &mut Vec<KeysError>,
+    ) {
+        // If an action loses all its new keys, it keeps its old ones. Those may conflict too, so
+        // search again after each removal.
+        while let Some(Conflict { change_index, key_index, owner }) = self.find_conflict(changes) {
+            let change = &mut changes[change_index];
+            let rejected = change.keys.remove(key_index);
+            let message = format!(
+                "the key `{}` is bound to `{}` and to `{}`",
+                display_name(rejected.key),
+                owner.definition().id,
+                change.command.definition().id,
+            );
+            errors.push(file.error_at(rejected.offset, message, "one action per key"));
+            if change.keys.is_empty() {
+                changes.remove(change_index);
             }
         }
     }
 
-    /// Finds a key that would be bound to two actions if `changes` were applied. Returns (index in
-    /// `changes`, index of the key in that change, name of the action that already has the key).
-    fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
-        let kept = self.bindings.iter().filter(|binding| is_unchanged(binding.command, changes));
-        // A newer default is displaced instead, but only by a key that is accepted.
-        let mut taken: Vec<Binding> = kept.filter(|it| !is_newer(it.command)).copied().collect();
-        for (place, change) in changes.iter().enumerate() {
-            for (index, binding) in change.bindings().enumerate() {
-                if let Some(other) = taken.iter().find(|other| conflict(**other, binding)) {
-                    let number = index / change.command.definition().scopes.len();
-                    return Some((place, number, other.command.definition().id));
+    /// Finds a key that would be bound to two actions if `changes` were applied.
+    fn find_conflict(&self, changes: &[BindingOverride]) -> Option<Conflict> {
+        // A newer default is no conflict. It is displaced later, if the user's key is accepted.
+        let mut taken = self.bindings.clone();
+        taken
+            .retain(|binding| is_unchanged(binding.command, changes) && !is_newer(binding.command));
+
+        for (change_index, change) in changes.iter().enumerate() {
+            for (key_index, listed) in change.keys.iter().enumerate() {
+                for binding in Binding::in_all_scopes(listed.key, change.command) {
+                    if let Some(other) = taken.iter().find(|other| other.conflicts_with(binding)) {
+                        return Some(Conflict { change_index, key_index, owner: other.command });
+                    }
+                    taken.push(binding);
                 }
-                taken.push(binding);
             }
         }
         None
+    }
+
+    /// Removes each binding that yields to a screen's own key. An action that is left without a key
+    /// on that screen gets its default back.
+    fn yield_to_screens(&mut self) {
+        let mut removed = Vec::new();
+        let all = std::mem::take(&mut self.bindings);
+        for binding in &all {
+            if all.iter().any(|other| binding.yields_to(*other)) {
+                removed.push(*binding);
+            } else {
+                self.bindings.push(*binding);
+            }
+        }
+        for binding in removed {
+            self.restore_defaults_if_unbound(binding.command, binding.scope);
+        }
+    }
+
+    /// If a command has no key in `scope`, gives it those of its default keys that are free.
+    fn restore_defaults_if_unbound(&mut self, command: Command, scope: Scope) {
+        let is_for_command =
+            |binding: &Binding| binding.command == command && binding.scope == scope;
+        if self.bindings.iter().any(is_for_command) {
+            return;
+        }
+        for default in DEFAULTS.iter().copied().filter(is_for_command) {
+            if !self.bindings.iter().any(|taken| taken.conflicts_with(default)) {
+                self.bindings.push(default);
+            }
+        }
     }
 
     /// Returns the action that a key has in the lab.
@@ -202,17 +249,26 @@ impl Keymap {
         self.command(Scope::Lab, key.into())?.as_released()
     }
 
-    /// Returns the command of a key. A screen's own command hides one that all screens share.
+    /// Returns the one command that a key triggers in `scope`. This is the usual lookup.
+    /// `dialog_command` adds a fallback for Enter and Esc, and `commands` lists every candidate.
     pub(crate) fn command(&self, scope: Scope, key: Key) -> Option<Command> {
-        let find =
-            |key| self.commands(scope, key).min_by_key(|command| command.definition().scopes.len());
-        // Only the lab tells keys such as Shift-Tab from the plain ones.
-        let is_lenient = scope != Scope::Lab && !matches!(key.code, Code::Char(_));
-        find(key).or_else(|| find(key.code.into()).filter(|_| is_lenient)).map(Command::current)
+        let mut command = self.most_specific_command(scope, key);
+        // Only the lab distinguishes keys such as Shift-Tab from the plain ones.
+        let ignores_modifiers = scope != Scope::Lab && !matches!(key.code, Code::Char(_));
+        if command.is_none() && ignores_modifiers {
+            command = self.most_specific_command(scope, key.code.into());
+        }
+        command.map(Command::current)
     }
 
-    /// Like `command`, but Enter and Esc keep their usual meaning if they have no other. The text
-    /// of dialogs and lessons names them.
+    /// Of a key's commands, returns the one that applies on the fewest screens. A screen's own
+    /// command thereby hides one that all screens share.
+    fn most_specific_command(&self, scope: Scope, key: Key) -> Option<Command> {
+        self.commands(scope, key).min_by_key(|command| command.definition().scopes.len())
+    }
+
+    /// Like `command`, but Enter and Esc keep their usual meaning if they have no other, because
+    /// the text of dialogs and lessons names them.
     pub(crate) fn dialog_command(&self, scope: Scope, key: Key) -> Option<Command> {
         self.command(scope, key).or(match key.code {
             Code::Enter => Some(Action::Open.into()),
@@ -223,7 +279,9 @@ impl Keymap {
 
     /// Lists the commands that a key has in `scope`.
     pub(crate) fn commands(&self, scope: Scope, key: Key) -> impl Iterator<Item = Command> {
-        self.bound_to(key).filter(move |it| it.scope == scope).map(|it| it.command)
+        self.bound_to(key)
+            .filter(move |binding| binding.scope == scope)
+            .map(|binding| binding.command)
     }
 
     /// Returns the talk action bound to a key. Shift is ignored on keys other than characters
@@ -231,7 +289,8 @@ impl Keymap {
     pub(crate) fn talk_action(&self, key: impl Into<Key>) -> Option<TalkAction> {
         let key = normalize(key.into());
         let unshifted = Key { held: key.held.without_shift(), ..key };
-        self.bound_to(key).chain(self.bound_to(unshifted)).find_map(|it| match it.command {
+        let mut bindings = self.bound_to(key).chain(self.bound_to(unshifted));
+        bindings.find_map(|binding| match binding.command {
             Command::Action(Action::Talk(action)) => Some(action),
             _ => None,
         })
@@ -247,12 +306,16 @@ impl Keymap {
         self.bindings.iter().filter(move |binding| binding.key == key)
     }
 
-    /// Undoes what some terminals make of a key, unless that combination is bound.
-    pub(crate) fn as_meant(&self, key: Key) -> Key {
+    /// Returns the key that the user pressed, for two keys that some terminals report as a
+    /// combination. A combination that is bound is left as it is.
+    pub(crate) fn undo_terminal_quirks(&self, key: Key) -> Key {
+        if self.is_bound(key) {
+            return key;
+        }
         match (key.code, key.held) {
-            _ if self.is_bound(key) => key,
             (Code::Char('h'), Modifiers::CONTROL) => Code::Backspace.into(),
-            // Windows reports AltGr so, which many layouts need for characters such as `[`.
+            // Windows reports AltGr as Ctrl plus Alt. Many layouts need it for characters such as
+            // `[`.
             (Code::Char(_), Modifiers { control: true, alt: true, .. }) => key.code.into(),
             _ => key,
         }
@@ -288,6 +351,7 @@ impl Keymap {
         Some(FIRST_KEY + self.bindings.iter().position(|binding| binding.key == key)?)
     }
 
+    /// Returns the key that `Drawn::rows` lists under this number.
     pub(crate) fn key_of(&self, number: usize) -> Option<Key> {
         self.bindings.get(number.checked_sub(FIRST_KEY)?).map(|binding| binding.key)
     }
@@ -299,55 +363,104 @@ impl Keymap {
 
     /// Returns the first key of a talk action for a key hint, or an empty string if it is unbound.
     pub(crate) fn talk_key(&self, action: TalkAction) -> String {
-        let first = self.bindings.iter().find(|it| it.command == Action::Talk(action).into());
-        first.map_or_else(String::new, |Binding { key, .. }| match (key.code, key.held) {
+        let command = Command::from(Action::Talk(action));
+        let Some(binding) = self.bindings.iter().find(|binding| binding.command == command) else {
+            return String::new();
+        };
+        match (binding.key.code, binding.key.held) {
             (Code::PageDown, Modifiers::NONE) => "PgDn".to_owned(),
             (Code::PageUp, Modifiers::NONE) => "PgUp".to_owned(),
-            _ => self.display(*key),
-        })
+            _ => self.display(binding.key),
+        }
     }
 
     /// Lists the names of the actions that have no key.
     pub fn without_key(&self) -> Vec<&'static str> {
-        let free = ACTIONS.iter().filter(|entry| self.keys(entry.action).is_empty());
-        free.map(|entry| entry.id).collect()
+        let unbound = ACTIONS.iter().filter(|entry| self.keys(entry.action).is_empty());
+        unbound.map(|entry| entry.id).collect()
     }
 }
 
 impl BindingOverride {
     fn bindings(&self) -> impl Iterator<Item = Binding> {
-        let (command, scopes) = (self.command, self.command.definition().scopes);
-        let in_scopes = move |key| scopes.iter().map(move |&scope| Binding { key, command, scope });
-        self.keys.iter().flat_map(move |(key, _)| in_scopes(*key))
+        self.keys.iter().flat_map(|listed| Binding::in_all_scopes(listed.key, self.command))
     }
 }
 
-/// Returns whether two bindings use the same key in the same scope. The defaults may do so on
-/// purpose, as `l` does for the logs and for moving right, and a user may copy them.
-fn conflict(one: Binding, other: Binding) -> bool {
-    let is_intended = || one != other && DEFAULTS.contains(&one) && DEFAULTS.contains(&other);
-    let is_settled = || gives_way(one, other) || gives_way(other, one);
-    (one.key, one.scope) == (other.key, other.scope) && !is_intended() && !is_settled()
+impl Binding {
+    /// Binds a key to a command in each scope where the command applies.
+    fn in_all_scopes(key: Key, command: Command) -> impl Iterator<Item = Binding> {
+        command.definition().scopes.iter().map(move |&scope| Binding { key, command, scope })
+    }
+
+    fn is_default(self) -> bool {
+        DEFAULTS.contains(&self)
+    }
+
+    /// Returns whether two bindings use the same key in the same scope.
+    fn shares_key_with(self, other: Binding) -> bool {
+        self.key == other.key && self.scope == other.scope
+    }
+
+    /// Returns whether two bindings share a key, and no rule says which of them gets it.
+    fn conflicts_with(self, other: Binding) -> bool {
+        if !self.shares_key_with(other) {
+            return false;
+        }
+        // The defaults may share a key on purpose, as `l` does for the logs and for moving right,
+        // and a user may copy them.
+        let is_intended = self != other && self.is_default() && other.is_default();
+        !is_intended && !self.yields_to(other) && !other.yields_to(self)
+    }
+
+    /// Returns whether this is a user's key for one of the lab's actions, and must leave the key to
+    /// `other`, which is a screen's own default.
+    ///
+    /// Those screens once had fixed keys, so a keymap of that time did not mean to displace them.
+    fn yields_to(self, other: Binding) -> bool {
+        // This is called for every pair of bindings, and the checks below search the commands.
+        if !self.shares_key_with(other) {
+            return false;
+        }
+        let screen_has_priority = match other.scope {
+            // These screens show a run, so the user's lab keys always apply on them.
+            Scope::Lab | Scope::Manual | Scope::Talk => false,
+            // A lesson of any format sees a key first.
+            Scope::Exercise | Scope::Course => true,
+            // Other screens keep their key, unless the user's command is global, such as Quit.
+            _ => !self.command.applies_everywhere(),
+        };
+        screen_has_priority && self.is_users_lab_key() && other.is_screens_own_default()
+    }
+
+    fn is_users_lab_key(self) -> bool {
+        matches!(self.command, Command::Action(_)) && !self.is_default()
+    }
+
+    /// Returns whether this is the default key of a command that belongs to particular screens,
+    /// such as Ping, and not of a lab action or a common command.
+    fn is_screens_own_default(self) -> bool {
+        let is_shared = matches!(self.command, Command::Action(_)) || self.command.is_contextual();
+        !is_shared && self.is_default()
+    }
 }
 
-/// Returns whether a user's key for one of the lab's actions gives way to a screen's own default.
+/// Returns whether an existing binding must give up its key to one of a user's `new_bindings`.
 ///
-/// Those screens once had fixed keys, so a keymap of that time did not mean to displace them.
-fn gives_way(own: Binding, default: Binding) -> bool {
-    // This is called for every pair of bindings, and the checks below search the commands.
-    if (own.key, own.scope) != (default.key, default.scope) {
+/// Some defaults were added after users wrote their keymaps. If the user's file binds the same key
+/// as one of these, the default is dropped on the screens where both apply.
+fn is_displaced(existing: Binding, new_bindings: &[Binding]) -> bool {
+    if !is_newer(existing.command) {
         return false;
     }
-    let is_action = |binding: Binding| matches!(binding.command, Command::Action(_));
-    let has_priority = match default.scope {
-        Scope::Lab | Scope::Manual | Scope::Talk => false,
-        // A lesson of any format sees a key first.
-        Scope::Exercise | Scope::Course => true,
-        _ => !own.command.applies_everywhere(),
-    };
-    has_priority
-        && (is_action(own) && !DEFAULTS.contains(&own))
-        && (!is_action(default) && !default.command.is_contextual() && DEFAULTS.contains(&default))
+    new_bindings.iter().any(|new| {
+        // The lab's keys work in a task too, so the key that skips the task must not hide one.
+        let would_hide_lab_key = existing.command == Command::SkipTask
+            && new.scope == Scope::Lab
+            && new.key == existing.key
+            && !new.is_default();
+        new.conflicts_with(existing) || would_hide_lab_key
+    })
 }
 
 /// Returns whether a command's bindings are unaffected by `changes`.

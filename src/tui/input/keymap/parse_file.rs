@@ -19,10 +19,16 @@ use crate::tui::input::{Code, Key, Modifiers};
 /// An example of the syntax, for error messages.
 const EXAMPLE: &str = "a map such as { \"run\": [\"space\", \"p\"] }";
 
-/// The keys that a file binds to one action, each with its byte offset in the file.
+/// The keys that a file binds to one action.
 pub(super) struct BindingOverride {
     pub(super) command: Command,
-    pub(super) keys: Vec<(Key, usize)>,
+    pub(super) keys: Vec<KeyInFile>,
+}
+
+pub(super) struct KeyInFile {
+    pub(super) key: Key,
+    /// The byte offset of the key's name in the file.
+    pub(super) offset: usize,
 }
 
 /// A keymap file's name and text, used to locate errors.
@@ -32,54 +38,47 @@ pub(super) struct File<'a> {
 }
 
 impl File<'_> {
-    /// Creates an error at byte offset `at`.
-    pub(super) fn error_at(&self, at: usize, message: String, expected: &str) -> KeysError {
-        let before = &self.text[..at];
-        let line = before.matches('\n').count() + 1;
-        let column = before.rsplit('\n').next().unwrap_or("").chars().count() + 1;
-        let (file, expected) = (self.name.to_owned(), expected.to_owned());
-        KeysError { file, line, column, message, expected }
-    }
-
-    /// Searches the file from offset `from` for the text `quoted` between double quotes. Returns
-    /// the offset of the match and advances `from` past it.
-    fn find_quoted(&self, from: &mut usize, quoted: &str) -> usize {
-        let needle = format!("\"{quoted}\"");
-        let found = self.text.get(*from..).and_then(|rest| rest.find(&needle));
-        let at = *from + found.unwrap_or(0);
-        *from = at + found.map_or(0, |_| needle.len());
-        at
-    }
-
     /// Parses the file and returns its valid key bindings. Appends an error to `errors` for each
     /// invalid one.
     pub(super) fn changes(&self, errors: &mut Vec<KeysError>) -> Vec<BindingOverride> {
-        let lines = self.parse_entries().unwrap_or_else(|error| {
-            errors.push(error);
-            Vec::new()
-        });
+        let entries = match self.parse_entries() {
+            Ok(entries) => entries,
+            Err(error) => {
+                errors.push(error);
+                return Vec::new();
+            }
+        };
+
         let mut changes: Vec<BindingOverride> = Vec::new();
-        let mut place = 0;
-        for (name, keys) in &lines {
-            let at = self.find_quoted(&mut place, name);
-            match self.action(at, name) {
-                Err(error) => errors.push(error),
-                Ok(command) if changes.iter().any(|it| it.command == command) => {
-                    errors.push(self.error_at(
-                        at,
-                        format!("`{name}` is named twice"),
-                        "each action once",
-                    ));
+        // RON gives no positions for values, so find them by searching the text from left to right.
+        let mut cursor = 0;
+        for (name, value) in &entries {
+            let offset = self.find_quoted(&mut cursor, name);
+            let Some(command) = Command::find(name) else {
+                errors.push(self.unknown_action_error(offset, name));
+                continue;
+            };
+            if changes.iter().any(|change| change.command == command) {
+                let message = format!("`{name}` is named twice");
+                errors.push(self.error_at(offset, message, "each action once"));
+                continue;
+            }
+
+            let values = match value {
+                Value::Seq(values) => values.as_slice(),
+                single => std::slice::from_ref(single),
+            };
+            let mut keys = Vec::new();
+            for value in values {
+                match self.parse_key(&mut cursor, value) {
+                    Ok(key) => keys.push(key),
+                    Err(error) => errors.push(error),
                 }
-                Ok(command) => {
-                    let before = errors.len();
-                    let keys = self.keys(&mut place, keys, errors);
-                    // If every listed key was invalid, leave the action's bindings unchanged. An
-                    // empty list, `[]`, is valid, and unbinds the action.
-                    if !keys.is_empty() || errors.len() == before {
-                        changes.push(BindingOverride { command, keys });
-                    }
-                }
+            }
+            // If every listed key was invalid, leave the action's bindings unchanged. An empty
+            // list, `[]`, is valid, and unbinds the action.
+            if !keys.is_empty() || values.is_empty() {
+                changes.push(BindingOverride { command, keys });
             }
         }
         changes
@@ -90,60 +89,67 @@ impl File<'_> {
             let message = format!("this keymap has {} bytes", self.text.len());
             return Err(self.error_at(0, message, "at most 65,536"));
         }
-        if source_map::tokens(self.text).next().is_none() {
+        let is_blank = source_map::tokens(self.text).next().is_none();
+        if is_blank {
             return Ok(Vec::new());
         }
-        let OrderedEntries(lines) = ron::from_str(self.text).map_err(|error| {
-            let (line, column) = (error.span.start.line, error.span.start.col);
-            KeysError { line, column, ..self.error_at(0, error.code.to_string(), EXAMPLE) }
+        let OrderedEntries(entries) = ron::from_str(self.text).map_err(|error| KeysError {
+            line: error.span.start.line,
+            column: error.span.start.col,
+            ..self.error_at(0, error.code.to_string(), EXAMPLE)
         })?;
-        Ok(lines)
+        Ok(entries)
     }
 
-    fn action(&self, at: usize, name: &str) -> Result<Command, KeysError> {
-        Command::find(name).ok_or_else(|| {
-            let names: Vec<&str> = Command::definitions().map(|it| it.id).collect();
-            let meant = did_you_mean(name, &names).map(|meant| format!("; {meant}"));
-            let expected = "the name of an action, as listed in the help";
-            let expected = format!("{expected}{}", meant.unwrap_or_default());
-            self.error_at(at, format!("`{name}` is not an action"), &expected)
-        })
-    }
-
-    /// Parses the keys of one action: a list or a single key.
-    fn keys(
-        &self,
-        from: &mut usize,
-        keys: &Value,
-        errors: &mut Vec<KeysError>,
-    ) -> Vec<(Key, usize)> {
-        let keys = match keys {
-            Value::Seq(keys) => keys.as_slice(),
-            one => std::slice::from_ref(one),
+    fn parse_key(&self, cursor: &mut usize, value: &Value) -> Result<KeyInFile, KeysError> {
+        let Value::String(name) = value else {
+            return Err(self.error_at(*cursor, "a key must be in quotes".to_owned(), EXAMPLE));
         };
-        let mut found = Vec::new();
-        for key in keys {
-            let Value::String(text) = key else {
-                errors.push(self.error_at(*from, "a key must be in quotes".to_owned(), EXAMPLE));
-                continue;
-            };
-            let at = self.find_quoted(from, text);
-            match parse(text) {
-                Some(Key { code: Code::Char('c'), held: Modifiers::CONTROL }) => {
-                    errors.push(self.error_at(
-                        at,
-                        "`ctrl-c` always quits".to_owned(),
-                        "another key",
-                    ));
-                }
-                Some(key) => found.push((key, at)),
-                None => {
-                    let expected = "a key such as \"a\", \"space\", \"f1\" or \"ctrl-p\"";
-                    errors.push(self.error_at(at, format!("`{text}` is not a key"), expected));
-                }
+        let offset = self.find_quoted(cursor, name);
+        match parse(name) {
+            Some(Key { code: Code::Char('c'), held: Modifiers::CONTROL }) => {
+                Err(self.error_at(offset, "`ctrl-c` always quits".to_owned(), "another key"))
+            }
+            Some(key) => Ok(KeyInFile { key, offset }),
+            None => {
+                let expected = "a key such as \"a\", \"space\", \"f1\" or \"ctrl-p\"";
+                Err(self.error_at(offset, format!("`{name}` is not a key"), expected))
             }
         }
-        found
+    }
+
+    /// Searches the file from offset `cursor` for `text` between double quotes. Returns the offset
+    /// of the match and advances `cursor` past it. Without a match, it returns `cursor`.
+    fn find_quoted(&self, cursor: &mut usize, text: &str) -> usize {
+        let quoted = format!("\"{text}\"");
+        let unsearched = self.text.get(*cursor..).unwrap_or_default();
+        let Some(distance) = unsearched.find(&quoted) else { return *cursor };
+        let offset = *cursor + distance;
+        *cursor = offset + quoted.len();
+        offset
+    }
+
+    fn unknown_action_error(&self, offset: usize, name: &str) -> KeysError {
+        let names: Vec<&str> = Command::definitions().map(|definition| definition.id).collect();
+        let mut expected = "the name of an action, as listed in the help".to_owned();
+        if let Some(suggestion) = did_you_mean(name, &names) {
+            expected = format!("{expected}; {suggestion}");
+        }
+        self.error_at(offset, format!("`{name}` is not an action"), &expected)
+    }
+
+    /// Creates an error at a byte offset.
+    pub(super) fn error_at(&self, offset: usize, message: String, expected: &str) -> KeysError {
+        let before = &self.text[..offset];
+        let line = before.matches('\n').count() + 1;
+        let column = before.rsplit('\n').next().unwrap_or("").chars().count() + 1;
+        KeysError {
+            file: self.name.to_owned(),
+            line,
+            column,
+            message,
+            expected: expected.to_owned(),
+        }
     }
 }
 
@@ -159,11 +165,11 @@ impl<'de> Deserialize<'de> for OrderedEntries {
                 f.write_str("a map from the names of actions to lists of keys")
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<OrderedEntries, A::Error> {
-                let mut lines = Vec::new();
-                while let Some(line) = map.next_entry()? {
-                    lines.push(line);
+                let mut entries = Vec::new();
+                while let Some(entry) = map.next_entry()? {
+                    entries.push(entry);
                 }
-                Ok(OrderedEntries(lines))
+                Ok(OrderedEntries(entries))
             }
         }
         deserializer.deserialize_map(Reader)

@@ -6,7 +6,7 @@ use super::super::{Run, Tally};
 use super::{LARGE, SMALL, instances, one_line};
 use crate::faults::FAULTS;
 use crate::lab::{RunCommand, Session};
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::share::share;
 use crate::sim::{
     Address, ClientReport, DecisionKind as D, EventKind, ProcessState, ProtocolEvent as P, Record,
@@ -222,7 +222,7 @@ fn a_defence_is_offered_only_where_it_can_make_a_difference() {
     }
     let variants: Vec<&str> =
         FAULTS.iter().flat_map(|class| class.variants).map(|variant| variant.name).collect();
-    for defence in &Tour::find("raft").expect("a tour").defences {
+    for defence in &ProtocolExperiments::find("raft").expect("a tour").defences {
         assert!(
             defence.against.iter().all(|name| variants.contains(&name.as_str())),
             "{defence:?}"

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::stage::Screen;
 use super::{Run, Tally, default_variants, in_every_protocol};
 use crate::lab::RunCommand;
-use crate::narration::lab_experiments::Tour;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::share::share;
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
@@ -65,7 +65,7 @@ impl Run<'_> {
 
     /// Injects the fault of a protocol's second experiment, without the first.
     fn inject_beyond(&mut self, protocol: &str) {
-        let fault = Tour::find(protocol).expect("a tour").beyond.fault.clone();
+        let fault = ProtocolExperiments::find(protocol).expect("a tour").beyond.fault.clone();
         self.lab().apply(RunCommand::Inject { fault, heal_after: None });
         self.lab().refresh();
     }

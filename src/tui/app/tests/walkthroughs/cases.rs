@@ -47,13 +47,13 @@ fn has_lost_a_response(session: &Session) -> bool {
 fn the_nine_keys_have_nine_different_walkthroughs() {
     let marks: [(&str, IsWanted); 9] = [
         ("1", |fact| matches!(fact, Fact::Commits { .. })),
-        ("22", |fact| matches!(fact, Fact::MakesUp { .. })),
+        ("22", |fact| matches!(fact, Fact::HasCaughtUp { .. })),
         ("33", |fact| matches!(fact, Fact::RecognisesDuplicate)),
         ("44", |fact| matches!(fact, Fact::Suspects { is_running: true, .. })),
         ("55", |fact| matches!(fact, Fact::AnswersPing)),
         ("66", |fact| matches!(fact, Fact::CommitsOther { .. })),
         ("77", |fact| matches!(fact, Fact::LosePower { .. })),
-        ("88", |fact| matches!(fact, Fact::LeadsBeside { .. })),
+        ("88", |fact| matches!(fact, Fact::HasStaleLeader { .. })),
         ("99", |fact| matches!(fact, Fact::FillsQueue)),
     ];
     for seed in share(1..=24) {
@@ -65,7 +65,9 @@ fn the_nine_keys_have_nine_different_walkthroughs() {
             let telling = run.telling_of(keys);
             if keys == "33" && !has_lost_a_response(run.lab().session()) {
                 // The leader was replaced before it could lose one.
-                telling.assert_tells(|fact| matches!(fact, Fact::Hit { harm: Harm::Dropped, .. }));
+                telling.assert_tells(|fact| {
+                    matches!(fact, Fact::AffectsMessage { harm: Harm::Dropped, .. })
+                });
             } else {
                 telling.assert_tells(mark);
             }
@@ -86,10 +88,10 @@ fn a_reconnected_leader_steps_down_discards_and_catches_up() {
         let is_whole = matches!(
             telling.facts[..],
             [
-                Fact::ComesBack { missed: Missed::Commits { .. }, .. },
+                Fact::Returns { missed: Missed::Commits { .. }, .. },
                 Fact::Decision(D::StepsDown(_)),
                 Fact::Decision(D::Discards { .. }),
-                Fact::MakesUp { .. }
+                Fact::HasCaughtUp { .. }
             ]
         );
         assert!(is_whole && telling.verdict.starts_with("Recovered"), "{telling:#?}");
@@ -105,7 +107,7 @@ fn a_crashed_node_that_is_restarted_by_hand_catches_up() {
         run.telling_of("1");
         run.aim_at(1);
         let telling = run.telling_of(keys);
-        telling.assert_tells(|fact| matches!(fact, Fact::MakesUp { .. }));
+        telling.assert_tells(|fact| matches!(fact, Fact::HasCaughtUp { .. }));
         assert!(telling.steps[0].contains(words), "{telling:#?}");
     }
 }

@@ -131,12 +131,15 @@ fn a_node_that_a_leak_has_crashed_is_no_longer_slow() {
     run.press("5m");
     run.advance(12_000);
     let session = run.lab().session();
-    let (crash, ..) =
-        session.process_changes().find(|life| life.2 == ProcessState::Down).expect("a crash");
+    let crash = session
+        .process_changes()
+        .find(|change| change.state == ProcessState::Down)
+        .expect("a crash")
+        .at;
     let lanes = Assessment::of(session).error_lanes();
-    let slow = lanes.iter().find(|lane| matches!(lane.what.kind, ErrorKind::Direct(..)));
+    let slow = lanes.iter().find(|lane| matches!(lane.subject.kind, ErrorKind::Direct(..)));
     assert_eq!(slow.expect("it was slow").bars[0].end, crash);
-    let down = lanes.iter().find(|lane| matches!(lane.what.kind, ErrorKind::Outage(_)));
+    let down = lanes.iter().find(|lane| matches!(lane.subject.kind, ErrorKind::Outage(_)));
     assert_eq!(down.expect("it is down").bars[0].start, crash);
 }
 
@@ -149,7 +152,9 @@ fn an_abort_is_not_told_as_the_result_of_a_client_s_lost_attempt() {
         let mut run = Run::open("three-phase-commit-steady", seed, &mut tally);
         run.aim_at(2);
         let telling = run.telling_of("1");
-        if let [Fact::Hit { from, to, .. }, Fact::Decision(_), Fact::Rejected] = telling.facts[..] {
+        if let [Fact::AffectsMessage { from, to, .. }, Fact::Decision(_), Fact::Rejected] =
+            telling.facts[..]
+        {
             assert!(from.is_node() && to.is_node(), "{telling:#?}");
             aborts += 1;
         }
@@ -165,7 +170,8 @@ fn a_suspicion_follows_from_the_heartbeat_of_the_suspect() {
         let mut run = Run::open("phi-accrual-steady", seed, &mut tally);
         run.aim_at(4);
         let telling = run.telling_of("8s");
-        let [Fact::Hit { from, .. }, Fact::Suspects { member, .. }] = telling.facts[..] else {
+        let [Fact::AffectsMessage { from, .. }, Fact::Suspects { member, .. }] = telling.facts[..]
+        else {
             panic!("{telling:#?}");
         };
         assert_eq!(from, member);
@@ -219,7 +225,7 @@ fn a_node_without_a_disk_loses_no_disk_state() {
     let telling = run.telling_of("2w");
     assert!(!telling.steps.concat().contains("disk"), "{telling:#?}");
     let lanes = Assessment::of(run.lab().session()).error_lanes();
-    assert!(!lanes.iter().any(|lane| matches!(lane.what.kind, ErrorKind::LostState(..))));
+    assert!(!lanes.iter().any(|lane| matches!(lane.subject.kind, ErrorKind::LostState(..))));
 }
 
 #[test]

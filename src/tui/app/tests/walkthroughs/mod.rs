@@ -13,7 +13,7 @@ use crate::lab::assessment::Assessment;
 use crate::narration::walkthrough::{Fact, wording};
 use crate::share::share;
 use crate::sim::rng::mix;
-use crate::tui::overview::focus::Stage;
+use crate::tui::overview::focus::Progress;
 use crate::tui::overview::headline::{Headline, topic};
 
 /// A frame takes a tenth of a second.
@@ -80,19 +80,19 @@ impl Run<'_> {
             let session = summary.moment.session;
             let shown = Headline::shown(summary);
             if shown.says[0].contains("failed")
-                && topic::told(summary).is_some_and(|told| told.contains("succeeded"))
+                && topic::sentence(summary).is_some_and(|told| told.contains("succeeded"))
             {
                 telling.flaws.push("a success beneath a failure".to_owned());
             }
             let is_outdated = summary.assessment.cluster.leaders.is_empty()
-                && topic::told(summary).is_some_and(|told| told.contains("became leader"));
+                && topic::sentence(summary).is_some_and(|told| told.contains("became leader"));
             telling.outdated_frames = if is_outdated { telling.outdated_frames + 1 } else { 0 };
             if telling.outdated_frames == READING_FRAMES_MAX {
                 telling.flaws.push("a new leader in a cluster without one".to_owned());
             }
             let Some(narration) = summary.narration else { return };
             let walkthrough = &narration.walkthrough;
-            if narration.stage == Stage::Events(telling.steps.len() + 1) {
+            if narration.stage == Progress::Events(telling.steps.len() + 1) {
                 let event = &walkthrough.events[telling.steps.len()];
                 let sentence = wording::sentence(session, event);
                 if !steps::is_true(session, walkthrough, event) {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use crate::lab::Session;
-use crate::narration::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
+use crate::narration::walkthrough::fact::{Defeat, Harm, Missed, RecoveryKind};
 use crate::narration::walkthrough::{Fact, KeyEvent, Walkthrough};
 use crate::oracles::Signal;
 use crate::sim::{
@@ -23,7 +23,7 @@ struct Step<'a> {
 
 pub fn is_true(session: &Session, walkthrough: &Walkthrough, event: &KeyEvent) -> bool {
     let Some(record) = session.record(event.record()) else { return false };
-    let step = Step { session, scene: session.scene(), record, who: event.who };
+    let step = Step { session, scene: session.scene(), record, who: event.node };
     let checked = step
         .of_requests(&event.fact)
         .or_else(|| step.of_leaders(&event.fact))
@@ -150,7 +150,9 @@ impl Step<'_> {
                     && self.card(*candidate).glance.length < self.committed(None)
             }
             Fact::FillsQueue => matches!(what, E::Withheld { .. }) && self.card(self.who).inbox > 8,
-            Fact::Hit { sent, from, to, harm } => self.is_hit(*sent, [*from, *to], *harm),
+            Fact::AffectsMessage { sent, from, to, harm } => {
+                self.is_hit(*sent, [*from, *to], *harm)
+            }
             _ => return None,
         })
     }
@@ -169,7 +171,7 @@ impl Step<'_> {
             Harm::Late(took) => {
                 matches!(what, E::Delivered { .. })
                     && sending.at + took == self.record.at
-                    && took > self.session.hop()
+                    && took > self.session.usual_message_delay()
             }
             Harm::Altered => sending.because.iter().any(|cause| {
                 self.session
@@ -232,7 +234,7 @@ impl Step<'_> {
                 matches!(what, E::Noted(P::Decided { .. }))
                     && self.is_silent(without, Span::millis(2))
             }
-            Fact::LeadsBeside { old } => leads(*old) && leads(self.who),
+            Fact::HasStaleLeader { old } => leads(*old) && leads(self.who),
             Fact::KeepsLeader { leader } => {
                 leads(*leader) && matches!(what, E::Delivered { from, .. } if from == leader)
             }
@@ -289,20 +291,18 @@ impl Step<'_> {
                 nodes.iter().all(|node| self.card(*node).life == ProcessState::Down)
             }
             Fact::SharesBug { .. } => *what == E::Life(ProcessState::Down) && !self.is_up(self.who),
-            Fact::SeesThrough { sender } => {
+            Fact::RejectsFalseMessage { sender } => {
                 matches!(what, E::Noted(P::Contained { from, .. } | P::Accuses { culprit: from, .. }) if from == sender)
             }
-            Fact::IsHeard { by } => {
+            Fact::IsReachable { by } => {
                 self.record.who == Some(*by)
                     && matches!(what, E::Delivered { from, .. } if *from == self.who)
             }
-            Fact::ComesBack { how, missed } => {
-                self.is_up(self.who) && self.has_missed(*how, *missed)
-            }
-            Fact::MakesUp { missed: Missed::Commits { last, .. }, .. } => {
+            Fact::Returns { how, missed } => self.is_up(self.who) && self.has_missed(*how, *missed),
+            Fact::HasCaughtUp { missed: Missed::Commits { last, .. }, .. } => {
                 self.card(self.who).glance.decided >= *last
             }
-            Fact::MakesUp { .. } => matches!(what, E::Noted(P::Holds(_) | P::Stored { .. })),
+            Fact::HasCaughtUp { .. } => matches!(what, E::Noted(P::Holds(_) | P::Stored { .. })),
             Fact::EndsDoubt { commits, source } => {
                 let mut causes = std::iter::successors(Some(self.record), |record| {
                     self.session.record(record.because.first()?.id())
@@ -318,14 +318,14 @@ impl Step<'_> {
         })
     }
 
-    fn has_missed(&self, how: Comeback, missed: Missed) -> bool {
+    fn has_missed(&self, how: RecoveryKind, missed: Missed) -> bool {
         match missed {
             Missed::Commits { first, last } => {
                 let own =
-                    if how == Comeback::EmptyDisk { 0 } else { self.committed(Some(self.who)) };
+                    if how == RecoveryKind::EmptyDisk { 0 } else { self.committed(Some(self.who)) };
                 first == own + 1 && (first..=self.committed(None)).contains(&last)
             }
-            Missed::Trust(peers) => self.doubters(self.who) == peers,
+            Missed::SuspectedBy(peers) => self.doubters(self.who) == peers,
             Missed::Outcome(node) => {
                 let mut ended = BTreeSet::new();
                 self.past().filter(|record| record.who == Some(node)).any(|record| {
