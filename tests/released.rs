@@ -21,6 +21,7 @@ mod files;
 mod hidden_names;
 #[path = "released/lessons.rs"]
 mod lessons;
+#[expect(clippy::needless_for_each, reason = "a released program may not be edited")]
 #[path = "released/protocol.rs"]
 mod protocol;
 #[path = "released/runs.rs"]

@@ -1,18 +1,21 @@
 //! Lets a user's file pass its check if only a change to a built-in scenario has made it fail.
+//!
+//! A file can *pin* the name of a built-in scenario to a release, as in `"facebook-2021@0.3.0"`.
 
 use super::print_error;
 use crate::english;
 use crate::lab::scenario::revisions;
 
-/// Returns whether a file that has failed its check `passes` with the scenarios of some release. If
-/// so, warns, and says how to keep them.
-pub fn rescue(file: &str, text: &str, passes: impl Fn(&str) -> bool) -> bool {
-    let Some(reading) = revisions::readings(text).into_iter().find(|it| passes(&it.text)) else {
+/// Checks a failing file again with its scenario names pinned to each earlier release. If its text
+/// then `passes`, prints a warning that says how to pin them, and returns `true`.
+pub fn accept_with_warning(file: &str, text: &str, passes: impl Fn(&str) -> bool) -> bool {
+    let pinned_versions = revisions::pinned_versions(text);
+    let Some(version) = pinned_versions.into_iter().find(|version| passes(&version.text)) else {
         return false;
     };
-    let release = reading.release;
-    let pinned: Vec<String> =
-        reading.names.iter().map(|it| format!("\"{it}@{release}\"")).collect();
+
+    let release = version.release;
+    let pinned = version.names.iter().map(|name| format!("\"{name}@{release}\""));
     print_error(&format_args!(
         "warning: {file} passes only with the built-in scenarios of faultlab {release}. To run it \
          with those, write {}.\n",

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use clap::Command;
 
-/// The commands that it lists, by what they are used for.
+/// The main commands, grouped by purpose.
 const GROUPS: [(&str, &[&str]); 2] = [
     ("Learn and teach", &["lab", "learn", "replay", "oncall", "design", "present"]),
     ("Simulate without a screen", &["run", "new", "audit"]),
@@ -17,8 +17,6 @@ Examples:
 ";
 
 pub(super) fn text(program: &Command) -> String {
-    let about =
-        |command: &Command| command.get_about().map(ToString::to_string).unwrap_or_default();
     let mut text = about(program);
     text.push_str("\nUsage: faultlab [COMMAND]    Without a command, it opens the home screen.\n");
     for (heading, names) in GROUPS {
@@ -30,4 +28,8 @@ pub(super) fn text(program: &Command) -> String {
     format!(
         "{text}\n{EXAMPLES}\n`faultlab help` lists all commands, options, files and exit codes.\n"
     )
+}
+
+fn about(command: &Command) -> String {
+    command.get_about().map(ToString::to_string).unwrap_or_default()
 }

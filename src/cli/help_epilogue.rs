@@ -4,6 +4,7 @@
 use std::fmt::Write;
 
 use clap_mangen::roff::{Roff, bold, roman};
+use itertools::Itertools;
 
 use super::output::text_layout::{definitions, paragraph};
 use crate::tui::input::command::Command;
@@ -55,25 +56,28 @@ pub fn long_text() -> String {
     for Section { heading, lines } in SECTIONS {
         let _ = write!(text, "\n{heading}:\n{}", definitions(2, lines));
     }
-    let names: Vec<&str> = Command::definitions().map(|entry| entry.id).collect();
-    let (locations, names) = (paragraph(OTHER_LOCATIONS), paragraph(&names.join(", ")));
-    format!("{text}\n{locations}\n{ACTIONS_HEADING}:\n{}", names.trim_end())
+    let locations = paragraph(OTHER_LOCATIONS);
+    let actions = paragraph(&Command::definitions().map(|action| action.id).join(", "));
+    format!("{text}\n{locations}\n{ACTIONS_HEADING}:\n{}", actions.trim_end())
 }
 
 /// Returns the manual page's sections on files, environment variables and key actions, in roff
 /// format.
 pub fn man_page_sections() -> Roff {
     let mut page = Roff::new();
-    let mut list = |heading: &str, lines: &mut dyn Iterator<Item = (&str, &str)>| {
-        page.control("SH", [heading.to_uppercase().as_str()]);
-        for (term, description) in lines {
-            page.control("TP", []).text([bold(term)]).text([roman(description)]);
-        }
-    };
     for Section { heading, lines } in SECTIONS {
-        list(heading, &mut lines.iter().copied());
+        add_man_section(&mut page, heading, lines);
     }
-    list(ACTIONS_HEADING, &mut Command::definitions().map(|entry| (entry.id, entry.says)));
+    let actions = Command::definitions().map(|action| (action.id, action.says)).collect_vec();
+    add_man_section(&mut page, ACTIONS_HEADING, &actions);
     page.control("PP", []).text([roman(OTHER_LOCATIONS)]);
     page
+}
+
+/// Adds a section heading (`SH` in roff), and a tagged paragraph (`TP`) for each term.
+fn add_man_section(page: &mut Roff, heading: &str, lines: &[(&str, &str)]) {
+    page.control("SH", [heading.to_uppercase().as_str()]);
+    for &(term, description) in lines {
+        page.control("TP", []).text([bold(term)]).text([roman(description)]);
+    }
 }

@@ -1,54 +1,80 @@
-//! Warns of the lines of a script or a talk that do nothing.
+//! Warns of *idle lines*: lines of a script or a talk that have no effect when they are played.
+//!
+//! `argument` is always the command-line argument that names the file or built-in scenario.
+//!
+//! A *script* is the part of a scenario that directs the run line by line. The *lab*, which is the
+//! interactive screen, can save a session as such a scenario.
 
 use super::print_error;
 use super::resolve_run_argument::{RunSource, SEED, scenario_text};
 use crate::lab::parse::source_map::{Step, has_field};
 use crate::lab::scenario::script::{idle, saved_seed};
 use crate::lab::{Problem, Scenario, read_scenario};
+use crate::sim::Span;
 use crate::talks::Talk;
 use crate::talks::deck::IdleLine;
 
-/// Returns the text of the file `what`, if the line was written there and not made from a replay.
-pub(super) fn source_of(line: &IdleLine, what: &str) -> Option<String> {
-    let Some(&Step::Field(field)) = line.problem.path.first() else { return None };
-    scenario_text(what).filter(|text| has_field(text, field))
+/// Warns of a talk's idle lines, up to the slide with the index `last_slide`.
+pub(super) fn warn_of_talk(argument: &str, talk: &Talk, last_slide: usize) {
+    for line in talk.idle_lines(last_slide) {
+        warn(argument, line);
+    }
 }
 
-/// Returns whether the lab wrote the line: a timed one in a saved session. Release 0.4.0 saved those
-/// even if they had done nothing.
-pub(super) fn is_saved(idle: &Problem, text: &str) -> bool {
-    let ([_, Step::Item(index)], Ok(scenario)) = (&idle.path[..], read_scenario("", text)) else {
-        return false;
-    };
-    saved_seed(text).is_some() && scenario.script().nth(*index).is_some_and(|line| line.at.0 > 0)
+/// Warns of the first idle line of a scenario or replay. A replay that has user actions is skipped,
+/// because they may take over from the script.
+pub(super) fn warn_of_source(argument: &str, source: &RunSource, seed: Option<u64>) {
+    match source {
+        RunSource::Scenario(_, file) => {
+            warn_of_scenarios(argument, [file.scenario.clone()], seed.unwrap_or(SEED));
+        }
+        RunSource::Replay(replay) => {
+            if replay.acts.is_empty()
+                && let Ok(scenario) = replay.scenario.scenario()
+            {
+                warn_of_scenarios(argument, [scenario], replay.seed);
+            }
+        }
+    }
 }
 
-fn warn(what: &str, line: IdleLine) {
-    match source_of(&line, what) {
-        Some(text) => print_error(&line.problem.warning(what, &text)),
+/// Warns of the first idle line in the first scenario that has one.
+pub(super) fn warn_of_scenarios(
+    argument: &str,
+    scenarios: impl IntoIterator<Item = Scenario>,
+    seed: u64,
+) {
+    for scenario in scenarios {
+        if let Some(found) = idle::find(&scenario, seed) {
+            warn(argument, IdleLine::in_script(&scenario, found));
+            return;
+        }
+    }
+}
+
+fn warn(argument: &str, line: IdleLine) {
+    match source_text(&line, argument) {
+        Some(text) => print_error(&line.problem.warning(argument, &text)),
         None => print_error(&format_args!("warning: {}: {}\n", line.place, line.problem.message)),
     }
 }
 
-/// Warns of the lines up to the slide with the index `last`.
-pub(super) fn warn_of_talk(what: &str, talk: &Talk, last: usize) {
-    talk.idle_lines(last).into_iter().for_each(|line| warn(what, line));
+/// Returns the text of the file that has the line, or `None` if the line was made from a replay.
+///
+/// A problem's `path` locates it in a file, by field names and list indices. The file has the line
+/// only if it has the top-level field with which that path begins.
+pub(super) fn source_text(line: &IdleLine, argument: &str) -> Option<String> {
+    let Some(&Step::Field(field)) = line.problem.path.first() else { return None };
+    scenario_text(argument).filter(|text| has_field(text, field))
 }
 
-/// Warns of the first such line, in the first of the runs that has one.
-pub(super) fn warn_of_runs(what: &str, runs: impl IntoIterator<Item = (Scenario, u64)>) {
-    let find = |(it, seed): (Scenario, u64)| Some(IdleLine::in_script(&it, idle::find(&it, seed)?));
-    runs.into_iter().find_map(find).into_iter().for_each(|line| warn(what, line));
-}
-
-/// A replay is left out if it has actions, which may take over from the script.
-pub(super) fn warn_of_source(what: &str, source: &RunSource, seed: Option<u64>) {
-    let run = match source {
-        RunSource::Scenario(_, file) => Some((file.scenario.clone(), seed.unwrap_or(SEED))),
-        RunSource::Replay(replay) if replay.acts.is_empty() => {
-            replay.scenario.scenario().ok().map(|it| (it, replay.seed))
-        }
-        RunSource::Replay(_) => None,
-    };
-    warn_of_runs(what, run);
+/// Returns whether the lab, and not a person, wrote the idle line: the file is a saved session, and
+/// the line's time is after the start. Release 0.4.0 saved such lines even if they had done
+/// nothing.
+pub(super) fn was_saved_by_lab(idle_line: &Problem, text: &str) -> bool {
+    // The path of a script line is a field name followed by the line's index.
+    let [_, Step::Item(index)] = &idle_line.path[..] else { return false };
+    let Ok(scenario) = read_scenario("", text) else { return false };
+    let is_saved_session = saved_seed(text).is_some();
+    is_saved_session && scenario.script().nth(*index).is_some_and(|line| line.at > Span::ZERO)
 }

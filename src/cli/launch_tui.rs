@@ -1,11 +1,17 @@
 //! Launches the terminal UI, and supplies the file and environment access that it cannot perform
 //! itself.
+//!
+//! [`options`] collects the display settings and the callbacks through which the UI does its I/O. A
+//! [`Start`] says which screen or run to show first. [`open`] passes both to the UI.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use super::commands::{learn, present, review};
-use super::{CliError, Result, progress_file, resolve_run_argument};
+use itertools::Itertools;
+
+use super::commands::{learn, review};
+use super::resolve_run_argument::{Resolved, RunSource};
+use super::{CliError, Result, progress_file, resolve_run_argument, talk_state};
 use crate::cli::files;
 use crate::lab::Session;
 use crate::lab::replay::Replay;
@@ -18,6 +24,7 @@ use crate::tui::widgets::theme::THEMES;
 
 /// The subdirectory of the data directory that holds saved replays.
 const REPLAYS_DIR: &str = "replays";
+/// The file in the data directory that holds the name of the theme that the user chose last.
 const THEME_FILE: &str = "theme.txt";
 /// Limits on the words and bytes of a title used in a replay's file name. File systems allow 255
 /// bytes per name, and some encrypted ones only 143.
@@ -26,11 +33,16 @@ const NAME_BYTES_MAX: usize = 100;
 /// Maximum number of saved replays listed on the home screen.
 const REPLAYS_MAX: usize = 20;
 
+const NO_DATA_DIR: &str = "cannot save: there is no home directory, and FAULTLAB_DATA is not set";
+
+/// The result of a callback of the UI, which shows the error message on the screen.
+type CallbackResult<T> = std::result::Result<T, String>;
+
 /// Display options, accepted before or after the subcommand.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct DisplayOptions {
     /// The colour theme: default, light, projector, terminal, high-contrast, colour-blind-safe
-    #[arg(long, value_name = "NAME", value_parser = theme)]
+    #[arg(long, value_name = "NAME", value_parser = parse_theme)]
     theme: Option<String>,
     /// Use only ASCII characters
     #[arg(long)]
@@ -46,8 +58,8 @@ impl DisplayOptions {
     pub fn or(self, before: DisplayOptions) -> DisplayOptions {
         DisplayOptions {
             theme: self.theme.or(before.theme),
-            ascii: self.ascii | before.ascii,
-            no_mouse: self.no_mouse | before.no_mouse,
+            ascii: self.ascii || before.ascii,
+            no_mouse: self.no_mouse || before.no_mouse,
         }
     }
 
@@ -61,18 +73,102 @@ impl DisplayOptions {
 }
 
 /// Validates a theme name.
-pub fn theme(name: &str) -> std::result::Result<String, String> {
+fn parse_theme(name: &str) -> std::result::Result<String, String> {
     let names: Vec<&str> = THEMES.iter().map(|(name, _)| *name).collect();
-    let known = names.contains(&name).then(|| name.to_owned());
-    known.ok_or_else(|| format!("found `{name}`, expected one of {}", names.join(", ")))
+    if !names.contains(&name) {
+        return Err(format!("found `{name}`, expected one of {}", names.join(", ")));
+    }
+    Ok(name.to_owned())
+}
+
+/// Runs the terminal UI until the user quits. `lesson_paths` are the files and directories of the
+/// user's own lessons.
+pub fn open(start: Start, lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Result<ExitCode> {
+    run(start, options(lesson_paths, display), tui::terminal::WITHOUT_TERMINAL, &|_| {})
+}
+
+/// Like [`open`], but starts at the screen that `prepare` opens. If there is no terminal, the error
+/// message suggests `headless_alternative`.
+pub fn open_with(
+    lesson_paths: Vec<PathBuf>,
+    display: DisplayOptions,
+    headless_alternative: &str,
+    prepare: &(dyn Fn(&mut tui::State) + Sync),
+) -> Result<ExitCode> {
+    run(Start::Home, options(lesson_paths, display), headless_alternative, prepare)
+}
+
+fn run(
+    start: Start,
+    options: Options,
+    headless_alternative: &str,
+    prepare: &(dyn Fn(&mut tui::State) + Sync),
+) -> Result<ExitCode> {
+    super::output::progress_line::stop();
+    tui::terminal::run_prepared(start, options, headless_alternative, &|state: &mut tui::State| {
+        state.app_mut().keep_theme = Some(save_theme);
+        prepare(state);
+    })
+    .map_err(CliError::Terminal)
+}
+
+/// Builds the options of the UI from the flags, the environment and the configuration files.
+pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Options {
+    // If the keymap cannot be read, start with the default keys and show the error as a notice.
+    let mut keymap = None;
+    let mut notice = None;
+    if let Some(folder) = files::config_folder() {
+        let file = folder.join("keys.ron");
+        let text = match files::read_if_there(&file, files::FILE_MAX_BYTES) {
+            Ok(text) => text.unwrap_or_default(),
+            Err(error) => {
+                notice = Some(error.to_string());
+                String::new()
+            }
+        };
+        // Pass the keymap's path even if the file does not exist, so that the help can show it.
+        keymap = Some((file.display().to_string(), text));
+    }
+
+    let (default_theme, _) = THEMES[0];
+    Options {
+        keys: keymap,
+        notice,
+        theme: display.theme.or_else(load_theme).unwrap_or_else(|| default_theme.to_owned()),
+        ascii: display.ascii || is_ascii_locale(),
+        no_mouse: display.no_mouse,
+        true_colour: has_true_colour(),
+        no_colour: is_env_set("NO_COLOR"),
+        reduced_motion: is_env_set("FAULTLAB_REDUCED_MOTION"),
+        // Makes F12 panic, to test that the terminal is restored.
+        panic_key: is_env_set("FAULTLAB_PANIC_KEY"),
+        // Callbacks for the home screen and for saved runs.
+        listing: home_entries,
+        open: resolve_entry,
+        share: save_replay,
+        // Callbacks for lesson progress, and for the date that decides which reviews are due.
+        kept: load_progress,
+        keep: save_progress,
+        today: review::today,
+        // Callbacks through which a talk communicates with its speaker notes window.
+        keep_talk: talk_state::save,
+        asked: talk_state::take_command,
+        // The user's own lessons, and the callback that rereads them to pick up edits.
+        own: lesson_paths,
+        read_own: learn::read_user_lessons,
+    }
+}
+
+/// Returns whether an environment variable is set and not empty.
+fn is_env_set(name: &str) -> bool {
+    std::env::var_os(name).is_some_and(|value| !value.is_empty())
 }
 
 /// Returns whether the locale is set to an encoding other than UTF-8, so that only ASCII is safe.
 fn is_ascii_locale() -> bool {
-    let set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     // By POSIX convention, the first variable that is set takes precedence.
-    let locale = ["LC_ALL", "LC_CTYPE", "LANG"].iter().find(|name| set(name));
-    let locale = locale.and_then(std::env::var_os);
+    let variable = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find(|name| is_env_set(name));
+    let locale = variable.and_then(std::env::var_os);
     locale.is_some_and(|locale| !locale.to_string_lossy().to_lowercase().contains("utf"))
 }
 
@@ -80,166 +176,110 @@ fn is_ascii_locale() -> bool {
 /// `COLORTERM` from the terminal around it but garbles such colours.
 fn has_true_colour() -> bool {
     let colorterm = std::env::var("COLORTERM").unwrap_or_default();
-    let is_in_gnu_screen = std::env::var_os("STY").is_some_and(|session| !session.is_empty());
+    let is_in_gnu_screen = is_env_set("STY");
     (colorterm == "truecolor" || colorterm == "24bit") && !is_in_gnu_screen
 }
 
-/// Runs the terminal UI until the user quits.
-pub fn open(start: Start, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitCode> {
-    run(start, options(own, look), tui::terminal::WITHOUT_TERMINAL, &|_| {})
-}
-
-/// Runs the terminal UI, starting at the screen that `prepare` opens. `instead` is what works without a
-/// terminal.
-pub fn open_with(
-    own: Vec<PathBuf>,
-    look: DisplayOptions,
-    instead: &str,
-    prepare: &(dyn Fn(&mut tui::State) + Sync),
-) -> Result<ExitCode> {
-    run(Start::Home, options(own, look), instead, prepare)
-}
-
-fn run(
-    start: Start,
-    options: Options,
-    instead: &str,
-    prepare: &(dyn Fn(&mut tui::State) + Sync),
-) -> Result<ExitCode> {
-    super::output::progress_line::stop();
-    let prepare = |state: &mut tui::State| {
-        state.app_mut().keep_theme = Some(keep_theme);
-        prepare(state);
-    };
-    tui::terminal::run_prepared(start, options, instead, &prepare).map_err(CliError::Terminal)
-}
-
-fn keep_theme(name: &str) -> std::result::Result<(), String> {
-    let folder = files::data_folder().ok_or_else(no_data_dir_error)?;
+fn save_theme(name: &str) -> CallbackResult<()> {
+    let folder = files::data_folder().ok_or(NO_DATA_DIR)?;
     files::write(&folder.join(THEME_FILE), name).map_err(|error| error.to_string())
 }
 
 /// Returns the theme that the user chose last, unless this release does not have it.
-fn kept_theme() -> Option<String> {
+fn load_theme() -> Option<String> {
     let text = files::read(&files::data_folder()?.join(THEME_FILE), files::FILE_MAX_BYTES).ok()?;
-    theme(text.trim()).ok()
+    parse_theme(text.trim()).ok()
 }
 
-/// Builds the options of the UI from the flags, the environment and the configuration files.
-pub fn options(own: Vec<PathBuf>, look: DisplayOptions) -> Options {
-    let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-    let mut notice = None;
-    let keys = files::config_folder().map(|folder| {
-        let file = folder.join("keys.ron");
-        let text = files::read_if_there(&file, files::FILE_MAX_BYTES).unwrap_or_else(|error| {
-            notice = Some(error.to_string());
-            None
-        });
-        // Return the keymap's path even if the file does not exist, so that the help can show it.
-        (file.display().to_string(), text.unwrap_or_default())
-    });
-    Options {
-        keys,
-        notice,
-        theme: look.theme.or_else(kept_theme).unwrap_or_else(|| THEMES[0].0.to_owned()),
-        ascii: look.ascii || is_ascii_locale(),
-        no_mouse: look.no_mouse,
-        true_colour: has_true_colour(),
-        no_colour: is_set("NO_COLOR"),
-        reduced_motion: is_set("FAULTLAB_REDUCED_MOTION"),
-        panic_key: is_set("FAULTLAB_PANIC_KEY"),
-        listing: home_entries,
-        open: resolve_entry,
-        share: save_replay,
-        kept: load_progress,
-        keep: save_progress,
-        today: review::today,
-        keep_talk: present::keep,
-        asked: present::asked,
-        own,
-        read_own: learn::read_own,
-    }
-}
-
-/// Saves a replay in the data directory under a descriptive name.
-fn save_replay(session: &Session) -> std::result::Result<Shared, String> {
-    let folder = files::data_folder().ok_or_else(no_data_dir_error)?.join(REPLAYS_DIR);
-    let replay = Replay::of(session);
+/// Saves a replay in the data directory under a descriptive name. A run with script lines, as in
+/// manual mode, is also saved as a scenario.
+fn save_replay(session: &Session) -> CallbackResult<Shared> {
+    let data_folder = files::data_folder().ok_or(NO_DATA_DIR)?;
     let name = replay_file_name(&session.scenario().title, session.digest());
-    let path = files::write_new(&folder, &name, "ron", &replay.to_ron());
-    let path = path.map_err(|error| error.to_string())?;
-    let mut file = path.display().to_string();
-    if session.has_sentences() {
-        let script = files::write_new(
-            &folder.with_file_name("scripts"),
-            &name,
-            "ron",
-            &session.to_script_file(),
-        );
-        file = format!(
-            "{file}, and as the scenario {}",
-            script.map_err(|error| error.to_string())?.display()
-        );
-    }
-    Ok(Shared { token: replay.to_token(), file: Some(file) })
+    let write_in = |subfolder: &str, text: &str| {
+        files::write_new(&data_folder.join(subfolder), &name, "ron", text)
+            .map_err(|error| error.to_string())
+    };
+
+    let replay = Replay::of(session);
+    let replay_path = write_in(REPLAYS_DIR, &replay.to_ron())?;
+    let has_script_lines = session.has_sentences();
+    let location = if has_script_lines {
+        let script_path = write_in("scripts", &session.to_script_file())?;
+        format!("{}, and as the scenario {}", replay_path.display(), script_path.display())
+    } else {
+        replay_path.display().to_string()
+    };
+    Ok(Shared { token: replay.to_token(), file: Some(location) })
 }
 
 /// Builds a portable file name for a replay from the first words of the run's title, followed by
 /// the run's digest.
 fn replay_file_name(title: &str, digest: u64) -> String {
-    let title = title.to_lowercase();
-    let words = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    let words = words.take(NAME_WORDS_MAX).collect::<Vec<_>>().join("-");
-    let words = words[..words.floor_char_boundary(NAME_BYTES_MAX)].trim_end_matches('-');
-    format!("{}-{:08x}", if words.is_empty() { "run" } else { words }, digest as u32)
+    let words = title
+        .to_lowercase()
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .take(NAME_WORDS_MAX)
+        .join("-");
+    let shortened = words[..words.floor_char_boundary(NAME_BYTES_MAX)].trim_end_matches('-');
+    let stem = if shortened.is_empty() { "run" } else { shortened };
+    format!("{stem}-{:08x}", digest as u32)
 }
 
-fn no_data_dir_error() -> String {
-    "cannot save: there is no home directory, and FAULTLAB_DATA is not set".to_owned()
+fn load_progress(lesson: &str) -> CallbackResult<LessonProgress> {
+    let folder = files::data_folder().ok_or(NO_DATA_DIR)?;
+    progress_file::load(&folder, lesson)
 }
 
-/// Reads the saved progress of one lesson, or returns an error message.
-fn load_progress(lesson: &str) -> std::result::Result<LessonProgress, String> {
-    progress_file::kept(&files::data_folder().ok_or_else(no_data_dir_error)?, lesson)
-}
-
-/// Saves the progress of one lesson.
-fn save_progress(lesson: &str, progress: &LessonProgress) -> std::result::Result<(), String> {
+fn save_progress(lesson: &str, progress: &LessonProgress) -> CallbackResult<()> {
     // If there is no data directory, skip saving without an error. `load_progress` already reported
     // the missing directory when the lesson was opened.
-    files::data_folder().map_or(Ok(()), |folder| progress_file::keep(&folder, lesson, progress))
+    let Some(folder) = files::data_folder() else { return Ok(()) };
+    progress_file::save(&folder, lesson, progress)
 }
 
-/// Lists the entries of the home screen.
+/// Lists the entries of the home screen: lessons, built-in scenarios and saved replays.
 fn home_entries() -> Vec<HomeEntry> {
     let folder = files::data_folder();
-    let known = folder.as_deref().map(progress_file::all).unwrap_or_default();
-    let lessons = builtin_content::course(&known, review::today());
-    let kept = folder.map(|folder| files::newest(&folder.join(REPLAYS_DIR), ".ron", REPLAYS_MAX));
-    let kept = kept.unwrap_or_default().into_iter().map(|path| HomeEntry {
-        room: EntryKind::Replay,
-        name: path.display().to_string(),
-        protocol: "",
-        line: path.display().to_string(),
-    });
-    lessons.into_iter().chain(builtin_content::scenarios()).chain(kept).collect()
+    let progress = folder.as_deref().map(progress_file::load_all).unwrap_or_default();
+    let mut entries = builtin_content::course(&progress, review::today());
+    entries.extend(builtin_content::scenarios());
+
+    if let Some(folder) = folder {
+        for path in files::newest(&folder.join(REPLAYS_DIR), ".ron", REPLAYS_MAX) {
+            entries.push(HomeEntry {
+                room: EntryKind::Replay,
+                name: path.display().to_string(),
+                protocol: "",
+                line: path.display().to_string(),
+            });
+        }
+    }
+    entries
 }
 
 /// Resolves a home screen entry to the lesson or run that it opens.
-fn resolve_entry(room: EntryKind, name: &str) -> std::result::Result<Start, String> {
-    let lesson = builtin_content::lesson(room, name);
-    lesson.map_or_else(|| resolve_start(name, None, &[]), Ok).map_err(|error| error.to_string())
+fn resolve_entry(kind: EntryKind, name: &str) -> CallbackResult<Start> {
+    if let Some(lesson) = builtin_content::lesson(kind, name) {
+        return Ok(lesson);
+    }
+    resolve_start(name, None, &[]).map_err(|error| error.to_string())
 }
 
 /// Resolves a command-line argument to a [`Start`], applying the setting overrides.
 pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
-    let resolve_run_argument::Resolved { source, incident, seed } =
-        resolve_run_argument::resolve(argument, seed)?;
+    let Resolved { source, incident, seed } = resolve_run_argument::resolve(argument, seed)?;
     let source = source.set(settings)?;
-    let incident = incident.filter(|incident| match &source {
-        resolve_run_argument::RunSource::Scenario(_, file) => incident.can_measure(&file.scenario),
-        resolve_run_argument::RunSource::Replay(_) => false,
-    });
+    // Use the incident's screen only for a scenario that, after the overrides, still has every
+    // service that the screen measures. A replay opens as an ordinary run.
+    let incident = match &source {
+        RunSource::Scenario(_, file) => {
+            incident.filter(|incident| incident.can_measure(&file.scenario))
+        }
+        RunSource::Replay(_) => None,
+    };
+
     let run = Start::of(source, seed)?;
     Ok(match incident {
         Some(incident) => Start::Incident { incident, run: Box::new(run) },

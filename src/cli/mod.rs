@@ -30,6 +30,7 @@ mod run_seeds;
 mod run_within_event_limit;
 mod suggest_command;
 mod suggest_setting;
+mod talk_state;
 
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
@@ -64,7 +65,7 @@ pub struct Cli {
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
-    look: launch_tui::DisplayOptions,
+    display: launch_tui::DisplayOptions,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -204,54 +205,62 @@ impl From<io::Error> for CliError {
 /// # Errors
 /// Fails if the terminal UI fails.
 pub fn main() -> color_eyre::Result<ExitCode> {
-    // Clap lists every command, so it prints only the long help, for `faultlab help`.
+    // Clap's help lists every command, so it is used only for `faultlab help`.
     if std::env::args_os().nth(1).is_some_and(|first| first == "--help" || first == "-h") {
         let is_printed = print(grouped_help::text(&Cli::command())).is_ok();
         return Ok(if is_printed { ExitCode::SUCCESS } else { ExitCode::from(BAD_INPUT) });
     }
-    let cli = Cli::try_parse().unwrap_or_else(|error| {
-        suggest_command::add_tips(suggest_setting::add_tip(error, std::env::args_os())).exit()
-    });
-    former_commands::tell_user();
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) => {
+            let error = suggest_setting::add_tip(error, std::env::args_os());
+            suggest_command::add_tips(error).exit()
+        }
+    };
+    former_commands::print_note();
+
+    // The progress line shows the current task of a slow command on the terminal.
     output::progress_line::start();
     let result = dispatch(cli);
     output::progress_line::stop();
-    for damage in progress_file::damage() {
-        print_error(&format_args!("warning: {damage}\n"));
+
+    for warning in progress_file::damage_warnings() {
+        print_error(&format_args!("warning: {warning}\n"));
     }
     match result {
         Ok(code) => Ok(code),
         Err(CliError::Unread) => Ok(ExitCode::from(BROKEN_PIPE)),
         Err(CliError::Terminal(report)) => Err(report),
-        Err(trouble @ CliError::Input(_)) => {
-            print_error(&trouble);
+        Err(error @ CliError::Input(_)) => {
+            print_error(&error);
             Ok(ExitCode::from(BAD_INPUT))
         }
     }
 }
 
 fn dispatch(cli: Cli) -> Result<ExitCode> {
-    let mut lesson_paths = commands::learn::folders(cli.lessons)?;
+    let mut lesson_paths = commands::learn::check_folder(cli.lessons)?;
     match cli.command {
-        None => launch_tui::open(Start::Home, lesson_paths, cli.look),
+        None => launch_tui::open(Start::Home, lesson_paths, cli.display),
         Some(Command::Lab(args)) => {
-            launch_tui::open(commands::lab::start(&args)?, lesson_paths, args.look.or(cli.look))
+            let start = commands::lab::start(&args)?;
+            launch_tui::open(start, lesson_paths, args.display.or(cli.display))
         }
         Some(Command::Learn(args)) => {
             let start = commands::learn::start(&args, &mut lesson_paths)?;
-            launch_tui::open(start, lesson_paths, args.look.or(cli.look))
+            launch_tui::open(start, lesson_paths, args.display.or(cli.display))
         }
         Some(Command::Oncall(args)) => {
-            commands::oncall::run(&args, lesson_paths, args.look.clone().or(cli.look))
+            commands::oncall::run(&args, lesson_paths, args.display.clone().or(cli.display))
         }
         Some(Command::Design(args)) => {
-            commands::design::run(&args, lesson_paths, args.look.clone().or(cli.look))
+            commands::design::run(&args, lesson_paths, args.display.clone().or(cli.display))
         }
         Some(Command::Review(args)) => {
-            launch_tui::open(Start::Review, lesson_paths, args.look.or(cli.look))
+            launch_tui::open(Start::Review, lesson_paths, args.display.or(cli.display))
         }
         Some(Command::Present(args)) => {
-            commands::present::run(&args, lesson_paths, args.look.clone().or(cli.look))
+            commands::present::run(&args, lesson_paths, args.display.clone().or(cli.display))
         }
         Some(Command::Glossary(args)) => commands::glossary::run(&args),
         Some(Command::Notes(args)) => {
@@ -261,17 +270,17 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Handout(args)) => commands::handout::run(&args),
         Some(Command::Grade(args)) => commands::grade::run(&args),
         Some(Command::Replay(args)) => {
-            launch_tui::open(commands::replay::start(&args)?, lesson_paths, args.look.or(cli.look))
+            let start = commands::replay::start(&args)?;
+            launch_tui::open(start, lesson_paths, args.display.or(cli.display))
         }
         Some(Command::Link(args)) => commands::link::run(&args),
         Some(Command::Run(args)) => commands::run::run(&args),
         Some(Command::Sweep(args)) => commands::sweep::run(&args),
         Some(Command::Audit(args)) => match &args.open {
-            Some(row) => launch_tui::open(
-                commands::audit::start(&args, row)?,
-                lesson_paths,
-                args.look.or(cli.look),
-            ),
+            Some(row) => {
+                let start = commands::audit::start(&args, row)?;
+                launch_tui::open(start, lesson_paths, args.display.or(cli.display))
+            }
             None => commands::audit::run(&args),
         },
         Some(Command::New(args)) => commands::new::run(&args),
@@ -285,12 +294,22 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Experiments(args)) => commands::list::experiments(args),
         Some(Command::Lessons(args)) => commands::list::lessons(args),
         Some(Command::Protocols(args)) => commands::protocols::run(&args),
-        Some(Command::Classes(args)) => commands::list::faults(args),
+        Some(Command::Classes(args)) => commands::list::classes(args),
         Some(Command::Mechanisms(args)) => commands::mechanisms::run(&args),
         Some(Command::Scenarios(args)) => commands::list::scenarios(args),
         Some(Command::Completions(args)) => commands::completions::run(&args),
         Some(Command::Man(args)) => commands::man::run(&args),
     }
+}
+
+/// Returns the exit code of a command that has checked some expectations.
+fn exit_code(is_as_expected: bool) -> ExitCode {
+    if is_as_expected { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) }
+}
+
+/// Returns the default number of threads for parallel runs.
+fn core_count() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Writes an error or a warning to standard error, wrapped.
@@ -305,10 +324,13 @@ fn print_error(message: &impl Display) {
 /// A broken pipe, as in `faultlab … | head`, is not an error. The text is discarded and the command
 /// continues, so that its exit code still reflects the result.
 fn print(text: impl Display) -> Result<()> {
-    let (mut out, text) = (io::stdout().lock(), printable(&text.to_string()));
-    match output::progress_line::while_hidden(|| {
-        out.write_all(text.as_bytes()).and_then(|()| out.flush())
-    }) {
+    let mut out = io::stdout().lock();
+    let text = printable(&text.to_string());
+    let written = output::progress_line::while_hidden(|| {
+        out.write_all(text.as_bytes())?;
+        out.flush()
+    });
+    match written {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         result => Ok(result?),
     }

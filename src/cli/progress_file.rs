@@ -17,19 +17,56 @@ const PROGRESS_FILE: &str = "progress.json";
 /// Lock file that excludes other instances during a read-modify-write.
 const LOCK: &str = "progress.lock";
 
-/// The damage that this process has found. A message on the screen is soon replaced, and a file
-/// that has been moved aside is never reported again.
-static DAMAGE: Mutex<Vec<String>> = Mutex::new(Vec::new());
+/// Warnings about the damaged files that this process has found. They are printed again on exit,
+/// because a message on the screen is soon replaced, and a file that has been moved aside is never
+/// reported again.
+static DAMAGE_WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Lists the damage found so far, for the command to print when it ends.
-pub fn damage() -> Vec<String> {
-    DAMAGE.lock().unwrap_or_else(PoisonError::into_inner).clone()
+/// Reads the saved progress of all lessons, skipping unreadable files.
+pub fn load_all(folder: &Path) -> BTreeMap<String, LessonProgress> {
+    let _lock = files::lock(&folder.join(LOCK));
+    load_progress_files(folder).progress.lessons
 }
 
-fn remember_damage(line: &str) {
-    let mut known = DAMAGE.lock().unwrap_or_else(PoisonError::into_inner);
-    if !known.iter().any(|known| known == line) {
-        known.push(line.to_owned());
+/// Reads the saved progress of one lesson.
+///
+/// # Errors
+/// Fails if no progress was found for the lesson and a file that might contain some could not be
+/// read.
+pub fn load(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
+    let _lock = files::lock(&folder.join(LOCK));
+    let mut loaded = load_progress_files(folder);
+    match (loaded.progress.lessons.remove(lesson), loaded.warning) {
+        (Some(progress), _) => Ok(progress),
+        (None, Some(warning)) => Err(warning),
+        (None, None) => Ok(LessonProgress::default()),
+    }
+}
+
+/// Saves the progress of a lesson, merged with what other instances have saved.
+///
+/// # Errors
+/// Fails if the file cannot be written. Also reports a damaged file that was moved aside.
+pub fn save(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
+    let _lock = files::lock(&folder.join(LOCK));
+    let LoadedProgress { mut progress, merged_files, write_path, warning } =
+        load_progress_files(folder);
+    progress.lessons.entry(lesson.to_owned()).or_default().go_on(update.clone());
+
+    let Some(write_path) = write_path else { return Err(warning.unwrap_or_default()) };
+    files::write(&write_path, &progress.write()).map_err(|error| error.to_string())?;
+    for file in merged_files {
+        if file != write_path {
+            files::remove(&file);
+        }
+    }
+
+    // The progress is saved, but there may be a warning about a damaged file. Return it only if the
+    // main progress file was written. If a fallback file was written instead, the user already saw
+    // the warning when the lesson was opened.
+    match warning {
+        Some(warning) if write_path.ends_with(PROGRESS_FILE) => Err(warning),
+        _ => Ok(()),
     }
 }
 
@@ -42,93 +79,74 @@ struct LoadedProgress {
     /// The file to write updates to: the first progress file that is safe to overwrite or does not
     /// exist yet.
     write_path: Option<PathBuf>,
-    /// A warning to show to the user.
-    notice: Option<String>,
+    /// The warning about the first file that could not be used.
+    warning: Option<String>,
 }
 
+/// Reads and merges the main progress file and the fallback file of each format version.
 fn load_progress_files(folder: &Path) -> LoadedProgress {
-    let fallbacks =
-        (1..=VERSION).rev().map(|version| folder.join(format!("progress-{version}.json")));
-    let mut found = LoadedProgress::default();
-    for path in [folder.join(PROGRESS_FILE)].into_iter().chain(fallbacks) {
-        let (progress, notice) = read(&path);
-        found.notice = found.notice.or(notice);
-        // Choose where to save updates: the first file that was readable or does not exist. A
-        // damaged file no longer exists at this point, because `read` moved it aside.
-        if found.write_path.is_none()
-            && (progress.is_some() || path.try_exists().is_ok_and(|is| !is))
-        {
-            found.write_path = Some(path.clone());
+    let mut paths = vec![folder.join(PROGRESS_FILE)];
+    for version in (1..=VERSION).rev() {
+        paths.push(folder.join(format!("progress-{version}.json")));
+    }
+
+    let mut loaded = LoadedProgress::default();
+    for path in paths {
+        let progress = match read_file(&path) {
+            Ok(progress) => progress,
+            Err(warning) => {
+                loaded.warning.get_or_insert(warning);
+                None
+            }
+        };
+        // A damaged file counts as missing here, because `read_file` has moved it aside.
+        if loaded.write_path.is_none() && (progress.is_some() || is_missing(&path)) {
+            loaded.write_path = Some(path.clone());
         }
         if let Some(progress) = progress {
-            found.progress.merge(progress);
-            found.merged_files.push(path);
+            loaded.progress.merge(progress);
+            loaded.merged_files.push(path);
         }
     }
-    found
+    loaded
 }
 
-/// Reads one progress file. Returns a warning if it cannot be used.
-fn read(path: &Path) -> (Option<Progress>, Option<String>) {
+fn is_missing(path: &Path) -> bool {
+    path.try_exists().is_ok_and(|exists| !exists)
+}
+
+/// Reads one progress file. Returns `None` if it does not exist, or a warning if it cannot be used.
+fn read_file(path: &Path) -> Result<Option<Progress>, String> {
+    // `read_kept` moves a file aside if it fails to parse. A file from a newer version must stay in
+    // place, so that error is passed inside `Ok`.
     let parse = |text: &str| match Progress::read(text) {
+        Ok(progress) => Ok(Ok(progress)),
         Err(newer @ Damage::Newer(_)) => Ok(Err(newer)),
-        read => read.map(Ok),
+        Err(damage) => Err(damage),
     };
     match files::read_kept(path, parse) {
-        ReadResult::Nothing => (None, None),
-        ReadResult::Read(Ok(progress)) => (Some(progress), None),
+        ReadResult::Nothing => Ok(None),
+        ReadResult::Read(Ok(progress)) => Ok(Some(progress)),
         ReadResult::Read(Err(newer)) => {
-            let line =
-                format!("{}: {newer}; new progress is saved to a separate file", path.display());
-            (None, Some(line))
+            Err(format!("{}: {newer}; new progress is saved to a separate file", path.display()))
         }
-        ReadResult::Damaged(line) => {
-            remember_damage(&line);
-            (None, Some(line))
+        ReadResult::Damaged(warning) => {
+            remember_damage(&warning);
+            Err(warning)
         }
     }
 }
 
-/// Reads the saved progress of all lessons, skipping unreadable files.
-pub fn all(folder: &Path) -> BTreeMap<String, LessonProgress> {
-    let _lock = files::lock(&folder.join(LOCK));
-    load_progress_files(folder).progress.lessons
-}
-
-/// Reads the saved progress of one lesson.
-///
-/// # Errors
-/// Fails if no progress was found for the lesson and a file that might contain some could not be
-/// read.
-pub fn kept(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
-    let _lock = files::lock(&folder.join(LOCK));
-    let mut found = load_progress_files(folder);
-    match (found.progress.lessons.remove(lesson), found.notice) {
-        (Some(kept), _) => Ok(kept),
-        (None, Some(notice)) => Err(notice),
-        (None, None) => Ok(LessonProgress::default()),
+fn remember_damage(warning: &str) {
+    let mut warnings = DAMAGE_WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    if !warnings.iter().any(|known| known == warning) {
+        warnings.push(warning.to_owned());
     }
 }
 
-/// Saves the progress of a lesson, merged with what other instances have saved.
-///
-/// # Errors
-/// Fails if the file cannot be written. Also reports a damaged file that was moved aside.
-pub fn keep(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
-    let _lock = files::lock(&folder.join(LOCK));
-    let LoadedProgress { mut progress, merged_files, write_path, notice } =
-        load_progress_files(folder);
-    progress.lessons.entry(lesson.to_owned()).or_default().go_on(update.clone());
-    let Some(path) = write_path else { return Err(notice.unwrap_or_default()) };
-    files::write(&path, &progress.write()).map_err(|error| error.to_string())?;
-    merged_files
-        .iter()
-        .filter(|merged_files| **merged_files != path)
-        .for_each(|merged_files| files::remove(merged_files));
-    // The progress is saved, but `notice` may warn of a damaged file. Return that warning only if
-    // the main progress file was written. If a fallback file was written instead, the user already
-    // saw the warning when the lesson was opened.
-    notice.filter(|_| path.ends_with(PROGRESS_FILE)).map_or(Ok(()), Err)
+/// Lists the warnings about damaged files so far, for the command to print when it ends.
+pub fn damage_warnings() -> Vec<String> {
+    DAMAGE_WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 #[cfg(test)]
@@ -142,7 +160,7 @@ mod tests {
     }
 
     fn saved_step(folder: &Path, lesson: &str) -> usize {
-        kept(folder, lesson).expect("it is kept").reached
+        load(folder, lesson).expect("it is kept").reached
     }
 
     #[test]
@@ -153,8 +171,8 @@ mod tests {
                 let folder = folder.path();
                 scope.spawn(move || {
                     for step in 1..=5 {
-                        keep(folder, &format!("l{window}"), &reached(step)).expect("kept");
-                        keep(folder, "shared", &reached(window + step)).expect("kept");
+                        save(folder, &format!("l{window}"), &reached(step)).expect("kept");
+                        save(folder, "shared", &reached(window + step)).expect("kept");
                     }
                 });
             }
@@ -169,17 +187,17 @@ mod tests {
         let (folder, file) = (folder.path(), folder.path().join(PROGRESS_FILE));
         let newer = "{\"version\": 99, \"shape\": \"other\"}";
         fs::write(&file, newer).expect("written");
-        let text = kept(folder, "l").expect_err("the reader is told");
+        let text = load(folder, "l").expect_err("the reader is told");
         assert!(text.contains("version 99") && text.contains("a separate file"), "{text}");
-        keep(folder, "l", &reached(3)).expect("kept beside it");
+        save(folder, "l", &reached(3)).expect("kept beside it");
         assert_eq!(saved_step(folder, "l"), 3);
         assert_eq!(fs::read_to_string(&file).expect("read"), newer);
 
         fs::remove_file(&file).expect("removed");
         fs::create_dir(&file).expect("a folder in its place");
-        keep(folder, "m", &reached(2)).expect("kept beside it");
+        save(folder, "m", &reached(2)).expect("kept beside it");
         fs::remove_dir(&file).expect("nothing was put there");
-        keep(folder, "l", &reached(1)).expect("kept");
+        save(folder, "l", &reached(1)).expect("kept");
         assert_eq!((saved_step(folder, "l"), saved_step(folder, "m")), (3, 2));
         let left = fs::read_dir(folder).expect("listed").count();
         assert_eq!(left, 2, "the file and its lock");
@@ -192,12 +210,12 @@ mod tests {
         for number in 1..=2 {
             fs::write(folder.join(PROGRESS_FILE), "{ \"version\": 1, ").expect("written");
             let text = match number {
-                1 => kept(folder, "l").expect_err("the reader is told"),
-                _ => keep(folder, "l", &reached(3)).expect_err("the reader is told"),
+                1 => load(folder, "l").expect_err("the reader is told"),
+                _ => save(folder, "l", &reached(3)).expect_err("the reader is told"),
             };
             assert!(text.contains(&format!("progress.json.damaged-{number}")), "{text}");
         }
         assert_eq!(saved_step(folder, "l"), 3, "it was kept all the same");
-        keep(folder, "l", &reached(4)).expect("kept");
+        save(folder, "l", &reached(4)).expect("kept");
     }
 }

@@ -1,5 +1,12 @@
 //! Resolves the argument that selects a run: a scenario name, a replay token, or the path of a
 //! scenario or replay file.
+//!
+//! A *replay* is a recorded run, and a *replay token* is a replay encoded as a string (`FL3-…`). An
+//! *incident* is a scenario that models a real outage.
+//!
+//! There are three entry points: [`read_source`] returns only the scenario or replay, [`read`] adds
+//! the incident and the seed that a file states, and [`resolve`] also fills in their defaults. The
+//! module also parses the times and step numbers of `--until`, `--at`, `--from` and `--to`.
 
 use std::path::Path;
 
@@ -10,7 +17,7 @@ use crate::incidents;
 use crate::incidents::Incident;
 pub use crate::lab::RunSource;
 use crate::lab::parse::source_map::locate;
-use crate::lab::parse::translate_ron_errors::a;
+use crate::lab::parse::translate_ron_errors::a as with_article;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};
@@ -37,6 +44,76 @@ pub struct Resolved {
     pub seed: Option<u64>,
 }
 
+impl Resolved {
+    fn without_defaults(source: RunSource) -> Resolved {
+        Resolved { source, incident: None, seed: None }
+    }
+}
+
+/// Resolves a command-line argument as [`read`] does, and also finds the built-in incident that the
+/// run models, and the seed to use.
+pub fn resolve(argument: &str, requested_seed: Option<u64>) -> Result<Resolved> {
+    let Resolved { source, mut incident, seed: saved_seed } = read(argument)?;
+    let mut seed = requested_seed;
+    match &source {
+        RunSource::Scenario(_, file) => {
+            incident = incident.or_else(|| incidents::of(&file.scenario));
+            seed = seed.or(saved_seed).or(incident.map(|incident| incident.seed));
+        }
+        RunSource::Replay(replay) => {
+            incident =
+                replay.scenario.scenario().ok().and_then(|scenario| incidents::of(&scenario));
+        }
+    }
+    Ok(Resolved { source, incident, seed })
+}
+
+/// Like [`read`], but returns only the scenario or replay.
+pub fn read_source(argument: &str) -> Result<RunSource> {
+    Ok(read(argument)?.source)
+}
+
+/// Reads the run that an argument names: a replay token, a built-in scenario, a protocol's default
+/// scenario or a file. The incident and the seed are set only if a file gives them itself.
+///
+/// Built-in names take precedence over files. They are matched loosely (ignoring case and
+/// separators) unless the argument looks like a file path.
+pub fn read(argument: &str) -> Result<Resolved> {
+    if token::is_meant(argument) {
+        let replay = Replay::from_token(argument)?;
+        return Ok(Resolved::without_defaults(RunSource::Replay(Box::new(replay))));
+    }
+    let match_loosely = !is_file(argument);
+    if let Some(builtin) = RunSource::find(argument, match_loosely) {
+        return Ok(Resolved::without_defaults(builtin?));
+    }
+    if !is_file(argument) {
+        return Err(CliError::from(unknown_name_error(argument)));
+    }
+    read_file(argument)
+}
+
+/// Reads an incident, scenario or replay file.
+fn read_file(path: &str) -> Result<Resolved> {
+    let text = read_text(path)?;
+    if is_incident(&text) {
+        let incident = incidents::read(path, &text)?;
+        let file = ScenarioFile { scenario: incident.scenario().clone(), what_if: Vec::new() };
+        let source = RunSource::Scenario(stem(Path::new(path)), Box::new(file));
+        return Ok(Resolved { source, incident: Some(incident), seed: None });
+    }
+
+    require_kind(path, &text, "Scenario")?;
+    let seed = saved_seed(&text);
+    Ok(Resolved { source: RunSource::read(path, &text)?, incident: None, seed })
+}
+
+/// Reads and decodes a user's RON file of any kind.
+pub(super) fn read_text(path: &str) -> Result<String> {
+    let bytes = files::read_bytes(Path::new(path), FILE_BYTES_MAX as u64)?;
+    Ok(decode(path, &bytes)?)
+}
+
 impl RunSource {
     /// Applies the `--set` overrides. If there are any, drops the file's `what_if` expectations,
     /// which were written for the unmodified scenario.
@@ -48,14 +125,16 @@ impl RunSource {
         if settings.is_empty() {
             return Ok(self);
         }
-        let RunSource::Scenario(name, described) = self else {
+        let RunSource::Scenario(name, file) = self else {
             let message =
                 "--set cannot be used with a replay, which has its own settings".to_owned();
             return Err(CliError::from(message));
         };
+
         let settings = settings.join(", ");
-        let changed =
-            current_or_former(&name, &described.scenario, |it| with_settings(it, &settings));
+        let changed = apply_to_current_or_former(&name, &file.scenario, |scenario| {
+            with_settings(scenario, &settings)
+        });
         let scenario = changed.map_err(|error| CliError::from(format!("--set: {error}")))?;
         Ok(RunSource::Scenario(name, Box::new(ScenarioFile { scenario, what_if: Vec::new() })))
     }
@@ -64,80 +143,34 @@ impl RunSource {
 /// Calls `apply` to apply the `--set` overrides to `scenario`. If that fails for a built-in
 /// scenario, tries earlier versions of the scenario so that old scripts still work, and warns if
 /// one is used.
-pub(super) fn current_or_former<T, E>(
+pub(super) fn apply_to_current_or_former<T, E>(
     name: &str,
     scenario: &Scenario,
     apply: impl Fn(&Scenario) -> std::result::Result<T, E>,
 ) -> std::result::Result<T, E> {
-    apply(scenario).or_else(|error| {
-        let read = |text| read_scenario(name, text).ok();
-        // The settings were rejected. Try earlier versions of the scenario only if it is the
-        // built-in one, and not a user's file with the same name.
-        if builtin::find(name).and_then(read).as_ref() != Some(scenario) {
-            return Err(error);
-        }
-        let mut versions = builtin::FORMER.iter().filter(|(known, _)| *known == name);
-        let changed = versions.find_map(|(_, text)| apply(&read(text)?).ok()).ok_or(error)?;
-        print_error(&format_args!(
-            "warning: these settings fit only an earlier version of `{name}`, which is used \
-             instead\n"
-        ));
-        Ok(changed)
-    })
-}
-
-/// Resolves a command-line argument to a run: a replay token, a built-in scenario, a protocol's
-/// default scenario or a file. Built-in names take precedence over files. They are matched loosely
-/// (ignoring case and separators) unless the argument looks like a file path.
-pub fn given(argument: &str) -> Result<RunSource> {
-    Ok(read(argument)?.source)
-}
-
-/// Like [`given`], but also returns the seed that a scenario was saved with, or else the usual one.
-pub fn given_with_seed(argument: &str) -> Result<(RunSource, u64)> {
-    read(argument).map(|it| (it.source, it.seed.unwrap_or(SEED)))
-}
-
-/// Like [`given`], but also finds the run's incident and seed.
-pub fn resolve(argument: &str, requested_seed: Option<u64>) -> Result<Resolved> {
-    let Resolved { source, incident, seed } = read(argument)?;
-    let (incident, default_seed) = match &source {
-        RunSource::Scenario(_, described) => {
-            let incident = incident.or_else(|| incidents::of(&described.scenario));
-            (incident, seed.or(incident.map(|it| it.seed)))
-        }
-        RunSource::Replay(replay) => {
-            (replay.scenario.scenario().ok().and_then(|it| incidents::of(&it)), None)
-        }
+    let error = match apply(scenario) {
+        Ok(changed) => return Ok(changed),
+        Err(error) => error,
     };
-    Ok(Resolved { source, incident, seed: requested_seed.or(default_seed) })
-}
 
-/// Returns only the incident and the seed that a file gives itself.
-fn read(argument: &str) -> Result<Resolved> {
-    let plain = |source| Resolved { source, incident: None, seed: None };
-    if token::is_meant(argument) {
-        return Ok(plain(RunSource::Replay(Box::new(Replay::from_token(argument)?))));
+    // A user's file can have the same name as a built-in scenario, so compare the contents.
+    let builtin_scenario = builtin::find(name).and_then(|text| read_scenario(name, text).ok());
+    if builtin_scenario.as_ref() != Some(scenario) {
+        return Err(error);
     }
-    if let Some(given) = RunSource::find(argument, !is_file(argument)) {
-        return Ok(plain(given?));
+
+    for (_, text) in builtin::FORMER.iter().filter(|(former_name, _)| *former_name == name) {
+        if let Ok(former) = read_scenario(name, text)
+            && let Ok(changed) = apply(&former)
+        {
+            print_error(&format_args!(
+                "warning: these settings fit only an earlier version of `{name}`, which is used \
+                 instead\n"
+            ));
+            return Ok(changed);
+        }
     }
-    if !is_file(argument) {
-        return Err(CliError::from(unknown_name_error(argument)));
-    }
-    let bytes = files::read_bytes(Path::new(argument), FILE_BYTES_MAX as u64)?;
-    let text = decode(argument, &bytes)?;
-    if !is_incident(&text) {
-        require_kind(argument, &text, "Scenario")?;
-        return Ok(Resolved {
-            seed: saved_seed(&text),
-            ..plain(RunSource::read(argument, &text)?)
-        });
-    }
-    let incident = incidents::read(argument, &text)?;
-    let described = ScenarioFile { scenario: incident.scenario().clone(), what_if: Vec::new() };
-    let source = RunSource::Scenario(stem(Path::new(argument)), Box::new(described));
-    Ok(Resolved { incident: Some(incident), ..plain(source) })
+    Err(error)
 }
 
 /// When a run stops: a duration since its start, or a UTC time during an incident.
@@ -152,10 +185,11 @@ impl Until {
         if text.contains(':') {
             Ok(Until::Utc(text.to_owned()))
         } else {
-            instant(text).map(Until::Simulated)
+            parse_instant(text).map(Until::Simulated)
         }
     }
 
+    /// Converts the time to simulated time. A UTC time needs the `incident` that the run models.
     pub fn resolve(&self, incident: Option<&Incident>) -> Result<Instant> {
         match (self, incident) {
             (Until::Simulated(at), _) => Ok(*at),
@@ -177,10 +211,13 @@ pub enum Position {
 
 impl Position {
     pub fn parse(text: &str) -> std::result::Result<Position, String> {
-        let step = text.parse().ok().filter(|it| *it > 0).map(Position::Step);
-        step.map_or_else(|| Until::parse(text).map(Position::Time), Ok)
+        match text.parse::<usize>() {
+            Ok(step) if step > 0 => Ok(Position::Step(step)),
+            _ => Until::parse(text).map(Position::Time),
+        }
     }
 
+    /// Returns the position as a time in a run. Fails if it is a step number.
     pub fn time(&self, incident: Option<&Incident>) -> Result<Instant> {
         match self {
             Position::Time(time) => time.resolve(incident),
@@ -190,13 +227,13 @@ impl Position {
         }
     }
 
+    /// Returns the start of the step of `talk` that the position names. Fails if it is a time.
     pub fn step(&self, talk: &Talk) -> Result<TalkPosition> {
         let Position::Step(step) = self else {
-            return Err(format!(
-                "a talk has steps instead of times; expected a number from 1 to {}",
-                talk.beats.len()
-            )
-            .into());
+            let count = talk.beats.len();
+            let message =
+                format!("a talk has steps instead of times; expected a number from 1 to {count}");
+            return Err(message.into());
         };
         Ok(talk.numbered(*step)?)
     }
@@ -207,36 +244,38 @@ pub(super) fn scenario_text(argument: &str) -> Option<String> {
     if let Some((_, text)) = builtin::SCENARIOS.iter().find(|(name, _)| *name == argument) {
         return Some((*text).to_owned());
     }
-    let path = Some(Path::new(argument)).filter(|path| path.is_file())?;
-    decode(argument, &files::read_bytes(path, FILE_BYTES_MAX as u64).ok()?).ok()
+    if !Path::new(argument).is_file() {
+        return None;
+    }
+    read_text(argument).ok()
 }
 
 /// Returns whether an argument refers to a file: one has that name, or it has an extension or a
-/// directory. A folder does not hide a built-in name.
+/// directory. The bare name of a folder does not count, so that a folder called `raft` does not
+/// hide the built-in `raft`.
 pub fn is_file(argument: &str) -> bool {
     let path = Path::new(argument);
+    // `.` and `..` have no file name, so they are not the bare name of a folder.
     let is_folder_name = path.is_dir() && path.file_name().is_some();
-    path.exists() && !is_folder_name || path.extension().is_some() || path.components().count() > 1
+    let looks_like_path = path.extension().is_some() || path.components().count() > 1;
+    (path.exists() && !is_folder_name) || looks_like_path
 }
 
 fn unknown_name_error(name: &str) -> String {
-    let scenarios = builtin::SCENARIOS.iter().map(|(name, _)| *name);
-    let protocols = protocols::PROTOCOLS.iter().map(|entry| entry.name);
     let expected = "a file, a replay token (FL3-…), or a name from `faultlab scenarios` or \
                     `faultlab protocols`";
     if let Some(help) = incident_help(name) {
         return name_lookup::unknown("scenario", name, expected, &[]) + &help;
     }
-    name_lookup::unknown(
-        "scenario",
-        name,
-        expected,
-        &scenarios.chain(protocols).collect::<Vec<_>>(),
-    )
+
+    let scenarios = builtin::SCENARIOS.iter().map(|(name, _)| *name);
+    let protocols = protocols::PROTOCOLS.iter().map(|entry| entry.name);
+    let known: Vec<&str> = scenarios.chain(protocols).collect();
+    name_lookup::unknown("scenario", name, expected, &known)
 }
 
 /// Parses a duration argument as a time since the start of the run.
-pub fn instant(text: &str) -> std::result::Result<Instant, String> {
+fn parse_instant(text: &str) -> std::result::Result<Instant, String> {
     let span = Span::parse(text)?;
     if span > UNTIL_MAX {
         return Err(format!("`{text}` is too long; expected at most {UNTIL_MAX}"));
@@ -246,17 +285,24 @@ pub fn instant(text: &str) -> std::result::Result<Instant, String> {
 
 /// Refuses a file of another kind than `wanted`, such as `"Talk"`, and names the command for it.
 pub(super) fn require_kind(name: &str, text: &str, wanted: &str) -> Result<()> {
-    let kinds = [
-        (is_incident(text), "Incident", "replay"),
-        (is_lesson(text), "Lesson", "learn"),
-        (is_talk(text), "Talk", "present"),
-        (text[locate(text, &[])] == *"Scenario", "Scenario", "lab"),
-    ];
-    match kinds.into_iter().find(|it| it.0) {
-        Some((_, kind, command)) if kind != wanted => {
-            let [kind, wanted] = [kind, wanted].map(|it| a(&it.to_lowercase()));
-            Err(format!("{name} is {kind}, not {wanted}; open it with `faultlab {command}`").into())
-        }
-        _ => Ok(()),
+    // The empty path locates the type name with which a RON file begins, as in `Scenario(…)`.
+    let type_name = &text[locate(text, &[])];
+    let (kind, command) = if is_incident(text) {
+        ("Incident", "replay")
+    } else if is_lesson(text) {
+        ("Lesson", "learn")
+    } else if is_talk(text) {
+        ("Talk", "present")
+    } else if type_name == "Scenario" {
+        ("Scenario", "lab")
+    } else {
+        return Ok(());
+    };
+    if kind == wanted {
+        return Ok(());
     }
+
+    let found = with_article(&kind.to_lowercase());
+    let expected = with_article(&wanted.to_lowercase());
+    Err(format!("{name} is {found}, not {expected}; open it with `faultlab {command}`").into())
 }

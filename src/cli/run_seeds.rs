@@ -1,9 +1,12 @@
 //! Runs a scenario with consecutive seeds, and judges its objectives and expectations on each.
+//!
+//! An *objective* is a service level objective (SLO). An *expectation* says what the oracles, which
+//! check the guarantees, must find in the run, or in a rerun with other settings (`what_if`).
 
 use std::ops::{ControlFlow, RangeInclusive};
 
 use super::output::progress_line::set_task;
-use super::{CliError, Result};
+use super::{CliError, Result, core_count};
 use crate::english;
 use crate::experiments::harness::trials::parallel_map;
 use crate::lab::replay::MOVES_MAX;
@@ -38,16 +41,17 @@ pub(crate) fn run(
     seeds: &RangeInclusive<u64>,
     end: Instant,
 ) -> Result<Vec<SeedResult>> {
-    let (first, total) = (*seeds.start(), seeds.end() - seeds.start() + 1);
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let first = *seeds.start();
+    let total = seeds.end() - first + 1;
     set_task(&format!("Running {}", english::count(total, "seed")));
     // Run the first seed alone to fail fast: if it exceeds the event limit, the others will too.
     let mut results = vec![run_one(file, first, end)];
     if results[0].is_some() {
-        let rest = |index: usize| run_one(file, first + 1 + index as u64, end);
-        results.extend(parallel_map(total as usize - 1, threads, rest));
+        let run_later_seed = |index: usize| run_one(file, first + 1 + index as u64, end);
+        results.extend(parallel_map(total as usize - 1, core_count(), run_later_seed));
     }
     set_task("");
+
     results.into_iter().collect::<Option<_>>().ok_or_else(|| {
         CliError::from(format!(
             "a run reached the limit of {} events (messages and timers); shorten it with --until, \
@@ -62,23 +66,35 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
     let ScenarioFile { scenario, what_if } = file;
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let mut recorder = Recorder::new(scenario);
+    // Advance in short intervals, so that a run stops soon after it passes the event limit.
     for until in (0..end.0).step_by(LIMIT_CHECK_INTERVAL.0 as usize).chain([end.0]) {
         trial.run(Instant(until), |record, _| {
-            recorder.iter_mut().for_each(|recorder| recorder.observe(record));
+            if let Some(recorder) = &mut recorder {
+                recorder.observe(record);
+            }
             ControlFlow::Continue(())
         });
         if trial.position().moves > MOVES_MAX {
             return None;
         }
     }
-    let verdicts = trial.oracles().verdicts(end);
-    let expect = scenario.expect.iter().map(|one| one.judge(trial.oracles(), end).is_met());
-    let violated =
-        verdicts.iter().filter(|it| it.grade != Severity::Deviation && it.first.is_some());
-    Some(SeedResult {
-        seed,
-        slo: recorder.map_or_else(Vec::new, |it| it.levels(end).check_objectives(&scenario.slo)),
-        expectations: expect.chain(what_if.iter().map(|one| one.is_met(seed))).collect(),
-        violated: violated.map(|verdict| verdict.property).collect(),
-    })
+
+    let oracles = trial.oracles();
+    // A guarantee was violated if its verdict has a first finding. `Deviation` marks a tolerated
+    // error, which violates no guarantee.
+    let violated = oracles
+        .verdicts(end)
+        .iter()
+        .filter(|verdict| verdict.grade != Severity::Deviation && verdict.first.is_some())
+        .map(|verdict| verdict.property)
+        .collect();
+    let slo = match recorder {
+        Some(recorder) => recorder.levels(end).check_objectives(&scenario.slo),
+        None => Vec::new(),
+    };
+    let expect_results =
+        scenario.expect.iter().map(|expectation| expectation.judge(oracles, end).is_met());
+    let what_if_results = what_if.iter().map(|what_if| what_if.is_met(seed));
+    let expectations = expect_results.chain(what_if_results).collect();
+    Some(SeedResult { seed, slo, expectations, violated })
 }

@@ -1,4 +1,15 @@
 //! Runs a scenario within the limit on the number of events, and predicts whether it will fit.
+//!
+//! A run is simulated in batches of events. The first few batches give the event rate, from which
+//! a run that is far too long can be rejected early. Each `require_…_fit` function does such a
+//! trial of the runs in one kind of file, and fails if any of them does not fit.
+//!
+//! The limit is `MOVES_MAX` events. [`advance`] runs a session whose result the caller needs, and
+//! [`require_fit`] only tests a scenario. Both use [`supervise`], which has three outcomes:
+//!
+//! - `Ok(None)`: the run ended within the limit.
+//! - `Ok(Some(message))`: the run stopped at the limit, so a partial result exists.
+//! - `Err(_)`: the run was rejected early, on a prediction.
 
 use crate::cli::output::progress_line::set_task;
 use crate::cli::{CliError, Result};
@@ -6,16 +17,16 @@ use crate::english;
 use crate::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::{build_simulation, overrides};
-use crate::lab::{Driver, Scenario, ScenarioFile, Session, WhatIf};
+use crate::lab::{Driver, Scenario, ScenarioFile, Session};
 use crate::lessons::Lesson;
 use crate::lessons::course::CourseLesson;
 use crate::lessons::format::LessonStep;
 use crate::sim::{Instant, Span, TraceLevel, TraceSink};
-use crate::talks::Talk;
+use crate::talks::{Talk, TalkStep};
 
 /// Number of events simulated between updates of the progress line and of the predicted time at
 /// which the event limit is reached.
-const EVENTS_PER_STEP: u64 = 200_000;
+const EVENTS_PER_BATCH: u64 = 200_000;
 /// Safety margin for rejecting a run early: its predicted number of events must exceed the event
 /// limit by this factor.
 const SAFETY_FACTOR: f64 = 1.1;
@@ -33,32 +44,44 @@ const ADVICE: &str = "shorten the run (`until`), or lower the request rate or th
 pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Result<Option<String>> {
     let scenario = session.scenario().clone();
     supervise(name, &scenario, until, || {
-        (!session.advance_to(until, EVENTS_PER_STEP)).then(|| session.clock())
+        let has_ended = session.advance_to(until, EVENTS_PER_BATCH);
+        if has_ended { None } else { Some(session.clock()) }
     })
 }
 
-/// Refuses a scenario that `run` could not finish. The trial run has no oracles and keeps no trace,
-/// so it costs a fraction of the run that it guards.
+/// Refuses a scenario that would reach the event limit. The trial run has no oracles and keeps no
+/// trace, so it costs a fraction of the run that it guards.
 pub(super) fn require_fit(name: &str, scenario: &Scenario, seed: u64, until: Span) -> Result<()> {
-    let (until, mut sink) = (Instant(until.0), TraceSink::new(TraceLevel::Milestones));
+    let until = Instant(until.0);
+    let mut sink = TraceSink::new(TraceLevel::Milestones);
     let world = build_simulation::world(scenario, seed, &mut sink);
     let mut driver = Driver::new(world, build_simulation::journal(scenario));
-    let step = || {
-        let goal = driver.position().moves + EVENTS_PER_STEP;
-        while driver.position().moves < goal {
-            sink.records.clear();
-            driver.advance_to_record(until, &mut sink).then_some(())?;
-        }
-        Some(driver.position().at)
-    };
-    supervise(name, scenario, until, step)?.map_or(Ok(()), |message| Err(message.into()))
+    match supervise(name, scenario, until, || run_batch(&mut driver, &mut sink, until))? {
+        Some(limit_error) => Err(limit_error.into()),
+        None => Ok(()),
+    }
 }
 
+/// Simulates one batch of events and discards their trace. Returns the time that was reached, or
+/// `None` if the run has ended.
+fn run_batch(driver: &mut Driver, sink: &mut TraceSink, until: Instant) -> Option<Instant> {
+    let batch_end = driver.position().moves + EVENTS_PER_BATCH;
+    while driver.position().moves < batch_end {
+        sink.records.clear();
+        if !driver.advance_to_record(until, sink) {
+            return None;
+        }
+    }
+    Some(driver.position().at)
+}
+
+/// Applies [`require_fit`] to each *what-if* of a scenario file: a rerun with changed settings.
 pub(super) fn require_what_ifs_fit(name: &str, file: &ScenarioFile, seed: u64) -> Result<()> {
-    let fit = |it: &WhatIf| {
-        require_fit(&format!("{name}: {}", it.change), &it.scenario, seed, it.scenario.until)
-    };
-    file.what_if.iter().try_for_each(fit)
+    for what_if in &file.what_if {
+        let scenario = &what_if.scenario;
+        require_fit(&format!("{name}: {}", what_if.change), scenario, seed, scenario.until)?;
+    }
+    Ok(())
 }
 
 pub(super) fn require_incident_fit(name: &str, incident: &Incident, seed: u64) -> Result<()> {
@@ -71,27 +94,33 @@ pub(super) fn require_incident_fit(name: &str, incident: &Incident, seed: u64) -
     Ok(())
 }
 
+/// Applies [`require_fit`] to each run of a lesson. A lesson in the course format lists its runs
+/// itself. Any other has one scenario, which its comparison steps rerun with other settings.
 pub(super) fn require_lesson_fit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
     if let Some(course_lesson) = lesson.course_lesson() {
         return require_course_lesson_fit(name, &course_lesson);
     }
+
     let base = lesson.scenario.scenario();
-    let changes = lesson.beats.iter().flat_map(|step| match step {
-        LessonStep::Compare(compare) => &compare.runs[..],
-        _ => &[],
-    });
-    let changed = changes.filter_map(|run| overrides::set(base, run.with.as_ref()?).ok());
-    [base.clone()]
-        .into_iter()
-        .chain(changed)
-        .try_for_each(|it| require_fit(name, &it, seed, it.until))
+    require_fit(name, base, seed, base.until)?;
+    for step in &lesson.beats {
+        let LessonStep::Compare(comparison) = step else { continue };
+        for run in &comparison.runs {
+            if let Some(settings) = &run.with
+                && let Ok(changed) = overrides::set(base, settings)
+            {
+                require_fit(name, &changed, seed, changed.until)?;
+            }
+        }
+    }
+    Ok(())
 }
 
 fn require_course_lesson_fit(name: &str, course_lesson: &CourseLesson) -> Result<()> {
-    course_lesson
-        .runs()
-        .iter()
-        .try_for_each(|(scenario, seed, until)| require_fit(name, scenario, *seed, *until))
+    for run in course_lesson.runs() {
+        require_fit(name, &run.scenario, run.seed, run.length)?;
+    }
+    Ok(())
 }
 
 /// Applies [`require_fit`] to each run and variant of a talk, as far as its steps play it.
@@ -99,82 +128,125 @@ pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
     if let Some(course_lesson) = talk.lesson_deck().as_ref().and_then(|deck| deck.course_lesson()) {
         return require_course_lesson_fit(name, course_lesson);
     }
+
+    // A step can play variants of its run, with other settings or commands, beside the run.
     for (index, step) in talk.beats.iter().enumerate() {
-        for varied in step.beside.iter().filter_map(|it| talk.with_variant(index, it).ok()) {
-            let until = step.until.unwrap_or(step.at);
-            varied
-                .run(&step.run)
-                .map_or(Ok(()), |run| require_fit(name, run.scenario(), run.seed, until))?;
+        for variant in &step.beside {
+            if let Ok(varied_talk) = talk.with_variant(index, variant)
+                && let Some(run) = varied_talk.run(&step.run)
+            {
+                require_fit(name, run.scenario(), run.seed, step_end(step))?;
+            }
         }
     }
-    talk.runs.iter().try_for_each(|run| {
+
+    for run in &talk.runs {
+        let scenario = run.scenario();
         let steps = talk.beats.iter().filter(|step| step.run == run.name);
+        let mut until = steps.map(step_end).max().unwrap_or_default();
         // A script is played to its end, to learn whether each line does something.
-        let script = run.scenario().script().next().map(|_| run.scenario().until);
-        let until = steps.map(|step| step.until.unwrap_or(step.at)).chain(script).max();
-        require_fit(name, run.scenario(), run.seed, until.unwrap_or_default())
-    })
+        if scenario.script().next().is_some() {
+            until = until.max(scenario.until);
+        }
+        require_fit(name, scenario, run.seed, until)?;
+    }
+    Ok(())
 }
 
-/// Calls `simulate`, which runs one batch of events and returns the time, or `None` at the end.
+/// Returns how far a step of a talk plays its run.
+fn step_end(step: &TalkStep) -> Span {
+    step.until.unwrap_or(step.at)
+}
+
+/// Simulates a run batch by batch. `simulate_batch` returns the time that it reached, or `None` if
+/// the run has ended. Returns an error message if the run stopped at the event limit.
+///
+/// # Errors
+/// Fails as soon as the run is predicted to reach the limit.
 fn supervise(
     name: &str,
     scenario: &Scenario,
     until: Instant,
-    mut simulate: impl FnMut() -> Option<Instant>,
+    mut simulate_batch: impl FnMut() -> Option<Instant>,
 ) -> Result<Option<String>> {
     let limit =
         format!("the limit of {} events (messages and timers)", english::thousands(MOVES_MAX));
-    let (mut predictions, mut clock) = (Vec::new(), Instant::ZERO);
     let nodes = english::count(scenario.nodes, "node");
-    for step in 0..MOVES_MAX / EVENTS_PER_STEP {
+    let mut predictions = Vec::new();
+    let mut clock = Instant::ZERO;
+
+    for batch in 0..MOVES_MAX / EVENTS_PER_BATCH {
         set_task(&format!("Simulating {nodes}, at {clock} of {until}: {name}"));
-        let Some(now) = simulate() else {
+        let Some(now) = simulate_batch() else {
             set_task("");
             return Ok(None);
         };
-        let batch = now.since(std::mem::replace(&mut clock, now));
-        // Predict when the run will reach the event limit, from the event rate in this batch. Skip
-        // the first batch (`step` 0), because cluster start-up distorts the rate.
-        if (1..=AGREEING_PREDICTIONS).contains(&(step as usize)) {
-            predictions.extend(predicted_end(scenario, batch, until));
+        let batch_length = now.since(clock);
+        clock = now;
+
+        // Skip the first batch, because cluster start-up distorts the event rate.
+        if (1..=AGREEING_PREDICTIONS).contains(&(batch as usize))
+            && let Some(prediction) = predict_limit_time(scenario, batch_length, until)
+        {
+            predictions.push(prediction);
         }
-        let certain =
-            predictions.first().copied().filter(|_| arrivals(scenario, until) > MOVES_MAX);
-        if let Some(at) = certain.or(agreed_prediction(&predictions)) {
+        if let Some(at) = reliable_prediction(&predictions, scenario, until) {
             let seconds = english::thousands(at.0 / Span::secs(1).0);
             let message = format!("`{name}` would reach {limit} after about {seconds} s; {ADVICE}");
             return Err(CliError::from(message));
         }
     }
+
     set_task("");
     Ok(Some(format!("`{name}` reached {limit} at {clock}; {ADVICE}")))
-}
-
-/// Given several predictions of when the run will reach the event limit, returns the largest.
-/// Returns `None` if there are too few or they disagree. Disagreement means that the event rate is
-/// still changing, so the run may yet stay within the limit.
-fn agreed_prediction(predictions: &[Instant]) -> Option<Instant> {
-    let (first, last) = (predictions.iter().min()?, predictions.iter().max()?);
-    let is_steady = last.0 as f64 <= first.0 as f64 * STEADY_FACTOR;
-    (predictions.len() == AGREEING_PREDICTIONS && is_steady).then_some(*last)
 }
 
 /// Predicts when the run will reach the event limit, from the simulated length of one batch.
 /// Returns `None` if the run ends before that, or if a scheduled fault or mechanism switch may
 /// change the rate first.
-fn predicted_end(scenario: &Scenario, batch: Span, until: Instant) -> Option<Instant> {
-    let per_event = batch.0 as f64 / EVENTS_PER_STEP as f64;
-    let end = per_event * MOVES_MAX as f64;
-    let switches = scenario.switches.iter().map(|it| it.at).filter(|at| *at > Span::ZERO);
-    let changes = scenario.faults.iter().map(|it| it.at).chain(switches);
-    let changes = changes.filter(|_| arrivals(scenario, until) <= MOVES_MAX);
-    let steady_until = changes.map(|at| at.0).fold(until.0, u64::min);
-    (end * SAFETY_FACTOR < steady_until as f64).then_some(Instant(end as u64))
+fn predict_limit_time(scenario: &Scenario, batch_length: Span, until: Instant) -> Option<Instant> {
+    let micros_per_event = batch_length.0 as f64 / EVENTS_PER_BATCH as f64;
+    let limit_time = micros_per_event * MOVES_MAX as f64;
+
+    let fault_times = scenario.faults.iter().map(|fault| fault.at);
+    let switch_times =
+        scenario.switches.iter().map(|switch| switch.at).filter(|at| *at > Span::ZERO);
+    // The rate can be trusted only until the first scheduled change. The exception is a run whose
+    // requests alone exceed the limit, because no change can make that run fit.
+    let steady_until = match fault_times.chain(switch_times).min() {
+        Some(first_change) if !has_too_many_requests(scenario, until) => {
+            first_change.0.min(until.0)
+        }
+        _ => until.0,
+    };
+    (limit_time * SAFETY_FACTOR < steady_until as f64).then_some(Instant(limit_time as u64))
 }
 
-/// Counts a service graph's requests. Its users keep arriving whatever fails, and each is an event.
-fn arrivals(scenario: &Scenario, until: Instant) -> u64 {
-    let sources = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
-    sources.filter_map(|it| Some(until.0 / it.spec.calls?.gap().0)).sum()
+/// Returns when the run will reach the event limit, if the predictions so far justify rejecting it.
+/// If they disagree, the event rate is still changing, so the run may yet stay within the limit.
+fn reliable_prediction(
+    predictions: &[Instant],
+    scenario: &Scenario,
+    until: Instant,
+) -> Option<Instant> {
+    let first = *predictions.first()?;
+    // Such a run cannot fit at any event rate, so one prediction is enough.
+    if has_too_many_requests(scenario, until) {
+        return Some(first);
+    }
+
+    let earliest = *predictions.iter().min()?;
+    let latest = *predictions.iter().max()?;
+    let is_steady = latest.0 as f64 <= earliest.0 as f64 * STEADY_FACTOR;
+    (predictions.len() == AGREEING_PREDICTIONS && is_steady).then_some(latest)
+}
+
+/// Returns whether a service graph's requests alone exceed the event limit. Each is an event, and
+/// they keep arriving whatever fails.
+fn has_too_many_requests(scenario: &Scenario, until: Instant) -> bool {
+    let Some(graph) = scenario.service_graph() else { return false };
+    let request_rates = graph.parts.into_iter().filter_map(|service| service.spec.calls);
+    // `gap` is the mean interval between two requests.
+    let requests: u64 = request_rates.map(|rate| until.0 / rate.gap().0).sum();
+    requests > MOVES_MAX
 }

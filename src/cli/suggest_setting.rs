@@ -17,39 +17,43 @@ pub(super) fn add_tip(
     mut error: clap::Error,
     words: impl Iterator<Item = OsString>,
 ) -> clap::Error {
-    let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
-        (error.kind(), error.get(ContextKind::InvalidArg))
-    else {
+    if error.kind() != ErrorKind::UnknownArgument {
+        return error;
+    }
+    let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg) else {
         return error;
     };
     let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
     let Some(name) = flag.strip_prefix("--").map(|name| name.replace('-', "_")) else {
         return error;
     };
-    if !has_set(&words) || !is_setting(&name) {
+    if !accepts_set_flag(&words) || !is_setting(&name) {
         return error;
     }
+
     let value = value_of(flag, &words).unwrap_or("VALUE");
     let tip = format!("to change a setting, use '--set {name}={value}'");
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     error
 }
 
-fn has_set(words: &[String]) -> bool {
+/// Returns whether the subcommand among the command line's `words` has a `--set` flag.
+fn accepts_set_flag(words: &[String]) -> bool {
     let program = Cli::command();
     let command = words.iter().skip(1).find_map(|word| program.find_subcommand(word));
     command
         .is_some_and(|command| command.get_arguments().any(|flag| flag.get_long() == Some("set")))
 }
 
-/// Returns whether any protocol's default scenario has the setting.
+/// Returns whether `name` is a mechanism's switch, or a setting in any protocol's default scenario.
 fn is_setting(name: &str) -> bool {
-    let mut scenarios = PROTOCOLS.iter().filter_map(|entry| {
-        let steady = builtin::steady(entry);
-        read_scenario(&steady, builtin::find(&steady)?).ok()
+    let mut default_scenarios = PROTOCOLS.iter().filter_map(|protocol| {
+        let scenario_name = builtin::steady(protocol);
+        read_scenario(&scenario_name, builtin::find(&scenario_name)?).ok()
     });
     mechanisms::of_switch(name).is_some()
-        || scenarios.any(|scenario| TokenizedScenario::new(&scenario.to_ron()).find(name).is_some())
+        || default_scenarios
+            .any(|scenario| TokenizedScenario::new(&scenario.to_ron()).find(name).is_some())
 }
 
 /// Finds the value in `--nodes 7` or `--nodes=7`.

@@ -1,7 +1,10 @@
-//! Converts between commands and the released `Action`.
+//! Converts between the internal `Command` and the public `Action`, which both name what a key
+//! does.
 //!
-//! Release 0.3.0 gave three commands values of `Action` that had no other meaning. Programs get
-//! those from `ACTIONS` and `Keymap::action`, and pass them to `app::update`.
+//! `Action` is a released enum, so it cannot get new variants. `Command` wraps it, and adds the
+//! newer commands. Release 0.3.0 published three of those as `Action` values that had no other
+//! meaning, such as `Page(Right)` for a single step. Programs that use this crate get such values
+//! from `ACTIONS` and `Keymap::action`, and pass them to `app::update`, so they must keep working.
 
 use crate::tui::app::commands::Definition;
 use crate::tui::app::commands::lab::LAB;
@@ -21,7 +24,7 @@ impl From<Action> for Command {
 }
 
 impl Command {
-    /// Returns the value by which programs know this command, if it has one.
+    /// Returns the released `Action` that stands for this command, if there is one.
     pub(crate) const fn as_released(self) -> Option<Action> {
         match self {
             Command::Action(action) => Some(action),
@@ -33,24 +36,34 @@ impl Command {
     }
 }
 
-/// All named actions, in the order of the help.
-pub static ACTIONS: &[Entry] = &entries::<60>(LAB);
-pub(crate) static TALK_ACTIONS: &[Entry] = &entries::<8>(TALK);
+// The number of commands in each table that have a released `Action`.
+const LAB_ACTION_COUNT: usize = 60;
+const TALK_ACTION_COUNT: usize = 8;
 
-/// Lists the `N` commands of a table that programs know. Another number fails to compile.
+/// All named actions, in the order of the help.
+pub static ACTIONS: &[Entry] = &entries::<LAB_ACTION_COUNT>(LAB);
+/// The actions for presenting a talk.
+pub(crate) static TALK_ACTIONS: &[Entry] = &entries::<TALK_ACTION_COUNT>(TALK);
+
+/// Lists the commands of a table that have a released `Action`. Fails to compile unless there are
+/// exactly `N`.
 const fn entries<const N: usize>(mut table: &[Definition]) -> [Entry; N] {
-    let (mut all, mut count) = ([const { entry(Action::Run, &LAB[0]) }; N], 0);
-    while let [first, rest @ ..] = table {
-        if let Some(action) = first.command.as_released() {
-            all[count] = entry(action, first);
+    // A `const fn` cannot collect an iterator, so overwrite an array of placeholders.
+    let mut entries = [const { entry(Action::Run, &LAB[0]) }; N];
+    let mut count = 0;
+    while let [definition, remaining @ ..] = table {
+        if let Some(action) = definition.command.as_released() {
+            entries[count] = entry(action, definition);
             count += 1;
         }
-        table = rest;
+        table = remaining;
     }
     assert!(count == N);
-    all
+    entries
 }
 
+/// Builds the public description of an action from its command's definition. `hint` is the action's
+/// label in the footer.
 const fn entry(action: Action, definition: &Definition) -> Entry {
     let Definition { id, name, says, group, .. } = *definition;
     let hint = match action {

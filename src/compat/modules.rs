@@ -1,4 +1,8 @@
 //! Old module paths, grouped by parent module.
+//!
+//! Each line reads `current_name as old_name`. The parent re-exports its group with a glob import,
+//! so that other crates can still write `sim::chance` for `sim::rng`, for example. A module that
+//! was split, or whose items were renamed, may be rebuilt here from its parts.
 
 pub mod sim {
     pub use crate::sim::client::breaker_state as circuit;

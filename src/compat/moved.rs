@@ -1,12 +1,14 @@
-//! Released paths of items that have moved to a private module or a higher layer. These paths are the
-//! documented ones.
+//! Public paths of items whose definitions have moved to a private module or a higher layer. Unlike
+//! the other aliases in `compat`, these remain the documented paths.
+//!
+//! Each group is named after the module that re-exports it: `tui_views` for `tui::views`.
 
 pub mod lab {
     pub use crate::incidents::builtin_summaries::Incident;
 }
 
 pub mod tui {
-    /// Draws lessons of formats 1 and 2, which the exercises, the reviews and the exam are.
+    /// Draws lessons in file formats 1 and 2: the exercises, the reviews and the exam.
     pub mod lesson {
         pub use crate::tui::exercise::{GlossaryOverlay, draw, height};
     }

@@ -1,4 +1,8 @@
 //! Old type names, grouped by the module that exported them.
+//!
+//! Each line reads `CurrentName as OldName`. A group is named after a module's path, with `_` for
+//! `::`, and that module re-exports it with a glob import. For example, `sim::rng` re-exports
+//! `sim_rng`, so that other crates can still write `sim::rng::Chance` for `KeyedRng`.
 
 pub mod causes {
     pub use crate::causes::{

@@ -1,8 +1,22 @@
 //! `faultlab check`: validates lessons, talks, scenarios and incidents, and runs each to its end.
+//!
+//! Each file gets an exit code of its own: `PASSED`, `NOT_AS_EXPECTED` if its run does not bear out
+//! something that it claims, or `BAD_INPUT` if it is invalid. The command exits with the highest.
+//!
+//! A file's *claims* depend on its kind:
+//!
+//! - A scenario claims its expectations, its SLOs and its *what-ifs*, which are expectations about
+//!   reruns with other settings.
+//! - An incident, the model of a real outage, also claims the documented times and facts.
+//! - A talk claims that its steps go as written, and a replay that it reproduces its recording.
+//! - A lesson is only valid or invalid.
+//!
+//! The `require_…_fit` calls refuse a run that would exceed the limit on simulated events.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use super::present;
 use crate::cli::files::{self, FolderSearch, Skip};
 use crate::cli::output::progress_line::{note_if_slow, set_task};
 use crate::cli::output::text_layout::wrap_long_lines;
@@ -19,23 +33,25 @@ use crate::incidents;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::source_map::has_field;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
+use crate::lab::scenario::builtin;
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::ineffective_settings::warnings;
+use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lab::scenario::script::saved_seed;
-use crate::lab::scenario::{Expectation, builtin};
 use crate::lab::text::service_levels;
-use crate::lab::{
-    Origin, Problem, Scenario, Session, decode, read_described, scenario::script::moments::MOMENTS,
-};
+use crate::lab::{Origin, Problem, Replay, Scenario, Session, decode, read_described};
 use crate::lessons;
 use crate::lessons::{LESSONS, Lesson, LessonStep};
 use crate::sim::Instant;
 use crate::talks::read_talk;
-use crate::tui::app::talk_rehearsal;
+use crate::tui::app::{lint_lesson, talk_rehearsal};
 
 /// The ending of the files that are checked in a folder.
 const ENDING: &str = ".ron";
+/// The exit code of a file that passes its check.
+const PASSED: u8 = 0;
 
 /// The arguments of `check`.
 #[derive(Debug, clap::Args)]
@@ -55,26 +71,35 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let mut codes = Vec::new();
     if args.paths.is_empty() {
-        for (name, text) in
-            LESSONS.iter().chain(builtin::SCENARIOS).chain(MOMENTS).chain(&incidents::INCIDENTS)
-        {
-            codes.push(check_file(name, text.as_bytes(), args.seed)?);
-        }
-        print_error(&format_args!(
-            "Checked {}: {}.",
-            count_of(&codes, "built-in file"),
-            tally(&codes)
-        ));
+        codes.push(check_builtin_files(args.seed)?);
     }
     for path in &args.paths {
-        let built_in = incidents::INCIDENTS.iter().find(|(name, _)| path == Path::new(name));
-        codes.push(match built_in {
-            Some((name, text)) if !path.exists() => check_file(name, text.as_bytes(), args.seed)?,
+        let builtin_incident =
+            incidents::INCIDENTS.iter().find(|(name, _)| path == Path::new(name));
+        codes.push(match builtin_incident {
+            // A built-in incident can be checked by name, unless a file or folder has that name.
+            Some((name, text)) if !path.exists() => {
+                check_contents(name, text.as_bytes(), args.seed)?
+            }
             _ if path.is_dir() => check_folder(path, args)?,
-            _ => file_at(path, args.seed)?,
+            _ => check_file(path, args.seed)?,
         });
     }
-    Ok(ExitCode::from(codes.into_iter().max().unwrap_or(0)))
+    Ok(ExitCode::from(highest(&codes)))
+}
+
+/// Checks the built-in lessons, scenarios and incidents, and returns the highest exit code.
+fn check_builtin_files(seed: Option<u64>) -> Result<u8> {
+    let builtin_files =
+        LESSONS.iter().chain(builtin::SCENARIOS).chain(MOMENTS).chain(&incidents::INCIDENTS);
+    let mut codes = Vec::new();
+    for (name, text) in builtin_files {
+        codes.push(check_contents(name, text.as_bytes(), seed)?);
+    }
+
+    let files = english::count(codes.len(), "built-in file");
+    print_error(&format_args!("Checked {files}: {}.", tally(&codes)));
+    Ok(highest(&codes))
 }
 
 /// Checks the files in a folder, and returns the highest exit code. The summary goes to standard
@@ -83,15 +108,16 @@ fn check_folder(folder: &Path, args: &Args) -> Result<u8> {
     let search = FolderSearch::of(folder, ENDING, args.recursive);
     let mut codes = Vec::new();
     for file in &search.files {
-        codes.push(file_at(file, args.seed)?);
+        codes.push(check_file(file, args.seed)?);
     }
+
     let name = folder.display();
     if codes.is_empty() {
         print_error(&format_args!(
             "warning: nothing was checked: found no {ENDING} file in {name}"
         ));
     } else {
-        let files = count_of(&codes, "file");
+        let files = english::count(codes.len(), "file");
         print_error(&format_args!("Checked {files} in {name}: {}.", tally(&codes)));
     }
     for line in omissions(&search, folder) {
@@ -101,17 +127,17 @@ fn check_folder(folder: &Path, args: &Args) -> Result<u8> {
         print_error(&CliError::from(error));
         codes.push(BAD_INPUT);
     }
-    Ok(codes.into_iter().max().unwrap_or(0))
+    Ok(highest(&codes))
 }
 
-fn count_of(codes: &[u8], noun: &str) -> String {
-    english::count(codes.len(), noun)
+fn highest(codes: &[u8]) -> u8 {
+    codes.iter().copied().max().unwrap_or(PASSED)
 }
 
 /// Says how many of these exit codes are passes and failures.
 fn tally(codes: &[u8]) -> String {
-    let failed: u64 = codes.iter().map(|code| u64::from(*code != 0)).sum();
-    let passed = codes.len() as u64 - failed;
+    let failed = codes.iter().filter(|code| **code != PASSED).count();
+    let passed = codes.len() - failed;
     format!("{} passed, {} failed", english::thousands(passed), english::thousands(failed))
 }
 
@@ -143,9 +169,9 @@ fn omissions(search: &FolderSearch, folder: &Path) -> Vec<String> {
     lines
 }
 
-fn file_at(path: &Path, seed: Option<u64>) -> Result<u8> {
+fn check_file(path: &Path, seed: Option<u64>) -> Result<u8> {
     match files::read_bytes(path, FILE_BYTES_MAX as u64) {
-        Ok(bytes) => check_file(&path.display().to_string(), &bytes, seed),
+        Ok(bytes) => check_contents(&path.display().to_string(), &bytes, seed),
         Err(error) => {
             print_error(&CliError::from(error));
             Ok(BAD_INPUT)
@@ -153,14 +179,14 @@ fn file_at(path: &Path, seed: Option<u64>) -> Result<u8> {
     }
 }
 
-/// Checks one file, prints the result and returns its exit code.
-fn check_file(name: &str, bytes: &[u8], seed: Option<u64>) -> Result<u8> {
+/// Checks the contents of one file, prints the result and returns its exit code.
+fn check_contents(name: &str, bytes: &[u8], seed: Option<u64>) -> Result<u8> {
     set_task(&format!("Checking {name}"));
     note_if_slow();
     match examine(name, bytes, seed) {
         Ok(unmet) if unmet.is_empty() => {
             print(format_args!("{name}: ok\n"))?;
-            Ok(0)
+            Ok(PASSED)
         }
         Ok(unmet) => {
             print(wrap_long_lines(&format!("{name}: not met: {}", unmet.join(", ")), 2))?;
@@ -173,55 +199,164 @@ fn check_file(name: &str, bytes: &[u8], seed: Option<u64>) -> Result<u8> {
     }
 }
 
-/// Reads and runs a file of any kind, and returns what it claims but does not meet.
+/// Reads and runs a file of any kind, and prints its warnings. Returns a description of each claim
+/// that the file does not meet. The `examine_…` functions below return the same for their kinds.
 fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<String>> {
     let text = decode(name, bytes)?;
     let seed = chosen_seed.or_else(|| saved_seed(&text)).unwrap_or(resolve_run_argument::SEED);
+
     if is_incident(&text) {
-        let (mut unmet, misses) = examine_incident(name, &text, chosen_seed)?;
-        let passes = |text: &str| {
-            let found = examine_incident(name, text, chosen_seed);
-            found.is_ok_and(|(unmet, misses)| unmet.is_empty() && misses.is_empty())
-        };
-        if unmet.len() + misses.len() > 0 && former_scenarios::rescue(name, &text, passes) {
-            return Ok(Vec::new());
+        examine_incident(name, &text, chosen_seed)
+    } else if is_lesson(&text) {
+        validate_lesson(name, &text, seed)?;
+        Ok(Vec::new())
+    } else if is_talk(&text) {
+        examine_talk(name, &text, seed)
+    } else if is_replay(&text) {
+        examine_replay(name, &text)
+    } else {
+        examine_scenario(name, &text, seed)
+    }
+}
+
+/// Only a replay file records the digest of its run.
+fn is_replay(text: &str) -> bool {
+    has_field(text, "digest")
+}
+
+fn examine_incident(name: &str, text: &str, chosen_seed: Option<u64>) -> Result<Vec<String>> {
+    let result = run_incident(name, text, chosen_seed)?;
+    // A file also passes if it fails only because a built-in scenario has changed since a release.
+    let passes =
+        |text: &str| run_incident(name, text, chosen_seed).is_ok_and(|result| result.passes());
+    if result.passes() || former_scenarios::accept_with_warning(name, text, passes) {
+        return Ok(Vec::new());
+    }
+
+    let mut unmet = result.unmet_expectations;
+    for mismatch in result.source_mismatches {
+        unmet.push(mismatch.message.clone());
+        print_error(&mismatch.report(name, text));
+    }
+    Ok(unmet)
+}
+
+/// How the runs of an incident compare with its file.
+struct IncidentResult {
+    unmet_expectations: Vec<String>,
+    /// The documented times, facts and what-if results that the simulation does not reproduce.
+    source_mismatches: Vec<Problem>,
+}
+
+impl IncidentResult {
+    fn passes(&self) -> bool {
+        self.unmet_expectations.is_empty() && self.source_mismatches.is_empty()
+    }
+}
+
+/// Runs an incident twice: with the chosen seed for its expectations, and with its own seed for the
+/// comparison with the documented outage.
+fn run_incident(name: &str, text: &str, chosen_seed: Option<u64>) -> Result<IncidentResult> {
+    let incident = incidents::read(name, text)?;
+    let seed = chosen_seed.unwrap_or(incident.seed);
+    require_incident_fit(name, incident, seed)?;
+
+    set_task(&format!("Comparing {name} and its what-ifs with their expected results"));
+    let scenario = incident.scenario();
+    let unmet = unmet_expectations(&run_to_end(scenario.clone(), seed), &Spellings::read(""));
+    let run = incidents::Rerun::new(incident, scenario.clone(), incident.seed).finish();
+    Ok(IncidentResult { unmet_expectations: unmet, source_mismatches: run.source_mismatches() })
+}
+
+/// Prints a lesson's warnings and errors, except the last error, which it returns.
+fn validate_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
+    if let Ok(lesson) = lessons::read_lesson(name, text) {
+        require_lesson_fit(name, &lesson, seed)?;
+        if let Some(problem) = unknown_next_lesson(&lesson) {
+            print_error(&problem.warning(name, text));
         }
-        for miss in misses {
-            unmet.push(miss.message.clone());
-            print_error(&miss.report(name, &text));
-        }
-        return Ok(unmet);
     }
-    if is_lesson(&text) {
-        return examine_lesson(name, &text, seed).map(|()| Vec::new());
+
+    set_task(&format!("Playing every choice of the lesson {name}"));
+    let mut errors = lessons::lint(name, text);
+    let (_, layout_warnings) = lint_lesson(name, text);
+    // Forgive errors that arise only because a built-in scenario has changed since a release.
+    let passes = |text: &str| lessons::lint(name, text).is_empty();
+    if !errors.is_empty() && former_scenarios::accept_with_warning(name, text, passes) {
+        errors.clear();
     }
-    if is_talk(&text) {
-        let talk = read_talk(name, &text)?;
-        require_talk_fit(name, &talk)?;
-        set_task(&format!("Rehearsing the talk {name}"));
-        return Ok(super::present::errors(name, &talk_rehearsal::rehearsal(&talk, seed).1, seed));
+
+    let style_warnings = lessons::lint::text_style::advice(name, text);
+    for warning in style_warnings.iter().chain(&layout_warnings) {
+        print_error(warning);
     }
-    if crate::lab::parse::source_map::has_field(&text, "digest") {
-        set_task(&format!("Replaying {name}"));
-        let parted = crate::lab::Replay::from_ron(name, &text)?.reopen()?.parted;
-        return Ok(parted.iter().map(ToString::to_string).collect());
+    let Some(last_error) = errors.pop() else { return Ok(()) };
+    for error in &errors {
+        print_error(error);
     }
-    let file = read_described(name, &text)?;
-    let known = warnings(&file.scenario, &text);
-    for problem in &known {
-        print_error(&problem.clone().warning(name, &text));
+    Err(last_error.into())
+}
+
+/// Reports a `next` lesson that the last page could not open. It must be the name of a built-in
+/// lesson, or the absolute path of a user's.
+fn unknown_next_lesson(lesson: &Lesson) -> Option<Problem> {
+    let Some(LessonStep::End(end)) = lesson.beats.last() else { return None };
+    let next = end.next.as_deref()?;
+    let builtin_names = LESSONS.iter().map(|(name, _)| *name);
+    let is_builtin = builtin_names.clone().any(|name| name == next);
+    let path = Path::new(next);
+    if is_builtin || (path.is_absolute() && path.is_file()) {
+        return None;
+    }
+
+    let expected = "a built-in lesson or the absolute path of a file";
+    let problem = unknown_name_error(&[Field("next")], next, expected, builtin_names);
+    // A course lesson has `next` at the top level of its file, and any other in its last step.
+    let last_step = [Field("beats"), Item(lesson.beats.len() - 1)];
+    let parent: &[_] = if lesson.course_source().is_some() { &[] } else { &last_step };
+    Some(problem.under(parent))
+}
+
+fn examine_talk(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
+    let talk = read_talk(name, text)?;
+    require_talk_fit(name, &talk)?;
+
+    set_task(&format!("Rehearsing the talk {name}"));
+    let (_, surprises) = talk_rehearsal::rehearsal(&talk, seed);
+    Ok(present::report_rehearsal(name, &surprises, seed))
+}
+
+/// A replay claims only that it reproduces the recorded run.
+fn examine_replay(name: &str, text: &str) -> Result<Vec<String>> {
+    set_task(&format!("Replaying {name}"));
+    let divergence = Replay::from_ron(name, text)?.reopen()?.parted;
+    Ok(divergence.iter().map(ToString::to_string).collect())
+}
+
+fn examine_scenario(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
+    let file = read_described(name, text)?;
+    let setting_warnings = warnings(&file.scenario, text);
+    for problem in &setting_warnings {
+        print_error(&problem.clone().warning(name, text));
     }
     require_fit(name, &file.scenario, seed, file.scenario.until)?;
     require_what_ifs_fit(name, &file, seed)?;
+
     set_task(&format!("Checking the guarantees of {name}"));
-    let (session, spellings) = (finished(file.scenario, seed), Spellings::read(&text));
-    match session.idle_line() {
-        Some(it) if idle_lines::is_saved(&it, &text) => print_error(&it.warning(name, &text)),
-        Some(it) => return Err(it.report(name, &text).into()),
-        None => {}
+    let session = run_to_end(file.scenario, seed);
+    // A line of the script that did nothing is an error. It is only a warning if the lab wrote the
+    // line when it saved a session.
+    if let Some(idle_line) = session.idle_line() {
+        if !idle_lines::was_saved_by_lab(&idle_line, text) {
+            return Err(idle_line.report(name, text).into());
+        }
+        print_error(&idle_line.warning(name, text));
     }
-    let is_new = |it: &Problem| !known.iter().any(|other| other.path.starts_with(&it.path[..2]));
-    idle_faults(&session).filter(is_new).for_each(|it| print_error(&it.warning(name, &text)));
+    for problem in ineffective_faults(&session, &setting_warnings) {
+        print_error(&problem.warning(name, text));
+    }
+
+    let spellings = Spellings::read(text);
     let mut unmet = unmet_expectations(&session, &spellings);
     for what_if in &file.what_if {
         set_task(&format!("Checking the guarantees of {name}: {}", what_if.change));
@@ -232,104 +367,72 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     Ok(unmet)
 }
 
-/// Runs an incident. Returns its scenario's unmet expectations, and where it misses its sources.
-fn examine_incident(
-    name: &str,
-    text: &str,
-    chosen_seed: Option<u64>,
-) -> Result<(Vec<String>, Vec<Problem>)> {
-    let incident = incidents::read(name, text)?;
-    let (scenario, seed) = (incident.scenario().clone(), chosen_seed.unwrap_or(incident.seed));
-    require_incident_fit(name, incident, seed)?;
-    set_task(&format!("Comparing {name} and its what-ifs with their expected results"));
-    let unmet = unmet_expectations(&finished(scenario, seed), &Spellings::read(""));
-    let run = incidents::Rerun::new(incident, incident.scenario().clone(), incident.seed).finish();
-    Ok((unmet, run.source_mismatches()))
-}
-
-fn finished(scenario: Scenario, seed: u64) -> Session {
-    let (end, mut session) = (Instant(scenario.until.0), Session::new(scenario, seed));
+fn run_to_end(scenario: Scenario, seed: u64) -> Session {
+    let end = Instant(scenario.until.0);
+    let mut session = Session::new(scenario, seed);
     session.advance_to(end, u64::MAX);
     session
 }
 
-/// Describes the scenario's faults that changed nothing in the run.
-fn idle_faults(session: &Session) -> impl Iterator<Item = Problem> {
-    // A forgery that signatures prevent, or a flipped bit that is overwritten, tests something too.
-    let acted = session.faults().into_iter().filter(|(fault, _)| match fault.spec {
+/// Describes the scenario's faults that changed nothing in the run, except those that already have
+/// one of the `earlier_warnings`.
+fn ineffective_faults(session: &Session, earlier_warnings: &[Problem]) -> Vec<Problem> {
+    let effective = effective_faults(session);
+    let mut problems = Vec::new();
+    for (index, planned) in session.scenario().faults.iter().enumerate() {
+        // A clock fault leaves no record of what it changes, so it cannot be shown to be
+        // ineffective.
+        let is_clock_fault =
+            matches!(planned.fault, FaultSpec::ClockStep { .. } | FaultSpec::ClockDrift { .. });
+        let is_effective = effective.contains(&Origin::Scenario(planned.id.clone()));
+        let has_warning = earlier_warnings
+            .iter()
+            .any(|warning| warning.path.starts_with(&[Field("faults"), Item(index)]));
+        if is_clock_fault || is_effective || has_warning {
+            continue;
+        }
+
+        let message = format!(
+            "the fault `{}` never acted with seed {}, so the run does not test it",
+            planned.id,
+            session.seed()
+        );
+        let path = [Field("faults"), Item(index), Field("fault")];
+        problems.push(Problem::at(&path, message, "a fault that affects a node or a message"));
+    }
+    problems
+}
+
+/// Lists the origins of the faults that had an effect on the run.
+fn effective_faults(session: &Session) -> Vec<Origin> {
+    // A fault is normally effective once it has made the run differ from one without the fault. A
+    // lie or a bit flip only has to meet something to act on: even if a signature rejects the lie,
+    // or the bit is overwritten, the run has tested that defence.
+    let effective = session.faults().into_iter().filter(|(fault, _)| match fault.spec {
         FaultSpec::Lie { .. } | FaultSpec::FlipBit { .. } => session.has_touched(fault.id),
         _ => session.activation_of(fault.id).is_some(),
     });
-    let acted: Vec<Origin> = acted.map(|(fault, _)| fault.origin).collect();
-    let planned = session.scenario().faults.iter().enumerate();
-    // A wrong clock leaves no record of what it changes.
-    let planned = planned.filter(|(_, it)| {
-        !matches!(it.fault, FaultSpec::ClockStep { .. } | FaultSpec::ClockDrift { .. })
-    });
-    let idle = planned.filter(move |(_, it)| !acted.contains(&Origin::Scenario(it.id.clone())));
-    idle.map(|(index, it)| {
-        let message = format!(
-            "the fault `{}` never acted with seed {}, so the run does not test it",
-            it.id,
-            session.seed()
-        );
-        Problem::at(
-            &[Field("faults"), Item(index), Field("fault")],
-            message,
-            "a fault that affects a node or a message",
-        )
-    })
-}
-
-/// Prints a lesson's warnings and errors, except the last error, which it returns.
-fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
-    let mut reports = Vec::new();
-    if let Ok(lesson) = lessons::read_lesson(name, text) {
-        require_lesson_fit(name, &lesson, seed)?;
-        if let Some(problem) = unknown_next(&lesson) {
-            print_error(&problem.warning(name, text));
-        }
-    }
-    set_task(&format!("Playing every choice of the lesson {name}"));
-    let (errors, warnings) =
-        (lessons::lint(name, text), crate::tui::app::lint_lesson(name, text).1);
-    if !errors.is_empty()
-        && !former_scenarios::rescue(name, text, |it| lessons::lint(name, it).is_empty())
-    {
-        reports.extend(errors);
-    }
-    for advice in lessons::lint::text_style::advice(name, text).into_iter().chain(warnings) {
-        print_error(&advice);
-    }
-    let last = reports.pop();
-    for report in &reports {
-        print_error(report);
-    }
-    last.map_or(Ok(()), |report| Err(report.into()))
-}
-
-/// Finds a `next` that the last page could not open. A user's lesson is known by its absolute path.
-fn unknown_next(lesson: &Lesson) -> Option<Problem> {
-    let Some(LessonStep::End(end)) = lesson.beats.last() else { return None };
-    let names = LESSONS.iter().map(|it| it.0);
-    let is_file = |path: &Path| path.is_absolute() && path.is_file();
-    let is_known = |next: &str| names.clone().any(|it| it == next) || is_file(Path::new(next));
-    let next = end.next.as_deref().filter(|it| !is_known(it))?;
-    let step = [Field("beats"), Item(lesson.beats.len() - 1)];
-    let outer = if lesson.course_source().is_some() { &[][..] } else { &step };
-    let what = "a built-in lesson or the absolute path of a file";
-    Some(unknown_name_error(&[Field("next")], next, what, names).under(outer))
+    effective.map(|(fault, _)| fault.origin).collect()
 }
 
 /// Lists the expectations and SLOs that a finished run did not meet.
 fn unmet_expectations(session: &Session, spellings: &Spellings) -> Vec<String> {
-    let describe = |(index, one): (usize, &Expectation)| {
-        let (judgement, quote) =
-            (one.judge(session.panel(), session.clock()), spellings.quote_expectation(index, one));
-        let doubt = judgement.doubt().map(|why| format!(" (NOT JUDGED: {why})"));
-        (!judgement.is_met()).then(|| quote + &doubt.unwrap_or_default())
-    };
-    let missed = session.objectives().into_iter().filter(|it| !it.is_met());
-    let missed = missed.map(|it| service_levels::describe_objective(&it));
-    session.scenario().expect.iter().enumerate().filter_map(describe).chain(missed).collect()
+    let mut unmet = Vec::new();
+    for (index, expectation) in session.scenario().expect.iter().enumerate() {
+        let judgement = expectation.judge(session.panel(), session.clock());
+        if judgement.is_met() {
+            continue;
+        }
+        let quote = spellings.quote_expectation(index, expectation);
+        unmet.push(match judgement.missing_evidence() {
+            Some(reason) => format!("{quote} (NOT JUDGED: {reason})"),
+            None => quote,
+        });
+    }
+    for objective in session.objectives() {
+        if !objective.is_met() {
+            unmet.push(service_levels::describe_objective(&objective));
+        }
+    }
+    unmet
 }

@@ -1,10 +1,15 @@
 //! `faultlab experiment`: runs one experiment and prints its results.
+//!
+//! An experiment measures something over many seeded runs, or *trials*, and returns rows of named
+//! cells. Given an incident, the model of a real outage, the command compares that with its
+//! *what-ifs*: reruns with other settings.
 
 use std::process::ExitCode;
 
+use crate::cli::output::incident_report;
 use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
 use crate::cli::run_within_event_limit::require_fit;
-use crate::cli::{Result, print, print_json_line, resolve_run_argument};
+use crate::cli::{Result, core_count, print, print_json_line, resolve_run_argument};
 use crate::english;
 use crate::experiments;
 use crate::experiments::harness::parameter::parameter_title;
@@ -35,20 +40,12 @@ pub struct Args {
 
 /// Runs the experiment and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let incident =
-        if resolve_run_argument::is_file(&args.name) && experiments::find(&args.name).is_err() {
-            resolve_run_argument::resolve(&args.name, None)?.incident
-        } else {
-            incidents::find(&args.name)
-        };
-    if let Some(incident) = incident {
-        let scenario = incident.scenario();
-        require_fit(&args.name, scenario, args.seed, scenario.until)?;
+    if let Some(incident) = find_incident(&args.name)? {
         return run_incident(incident, args);
     }
+
     let experiment = experiments::find(&args.name)?;
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let outcome = experiment.run(&args.set, args.trials, args.seed, threads)?;
+    let outcome = experiment.run(&args.set, args.trials, args.seed, core_count())?;
     if args.json {
         print_json_line(&outcome)?;
     } else {
@@ -57,41 +54,102 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Finds the built-in incident or the incident file that an argument names, if any.
+fn find_incident(name: &str) -> Result<Option<&'static Incident>> {
+    // The name of an experiment takes precedence over a file with the same name.
+    if resolve_run_argument::is_file(name) && experiments::find(name).is_err() {
+        return Ok(resolve_run_argument::resolve(name, None)?.incident);
+    }
+    Ok(incidents::find(name))
+}
+
+/// Runs the experiment that compares an incident with each of its what-ifs, and prints the results.
 fn run_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let scenario = incident.scenario();
+    require_fit(&args.name, scenario, args.seed, scenario.until)?;
+
     let measure = |_: &_, trials: &_| incident_what_ifs::measure(incident, trials);
-    let outcome = incident_what_ifs::EXPERIMENT.run_with(
+    let mut outcome = incident_what_ifs::EXPERIMENT.run_with(
         &measure,
         &args.set,
         args.trials,
         args.seed,
-        threads,
+        core_count(),
     )?;
-    let name = incidents::names().find(|name| *name == args.name).unwrap_or(&incident.title);
-    let outcome = Outcome { experiment: name, ..outcome };
+    // All incidents share one experiment, so label the result with the incident instead.
+    let builtin_name = incidents::names().find(|name| *name == args.name);
+    outcome.experiment = builtin_name.unwrap_or(&incident.title);
+
     if args.json {
         print_json_line(&outcome)?;
     } else {
-        print(crate::cli::output::incident_report::experiment(incident, &outcome))?;
+        print(incident_report::experiment(incident, &outcome))?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
 fn as_text(title: &str, outcome: &Outcome) -> String {
     let Outcome { experiment, parameters, seed, trials, rows, published } = outcome;
-    let mut text = wrap_hanging(&format!("{experiment}: "), title);
     let parameters = parameters.to_string();
     let comma = if parameters.is_empty() { "" } else { ", " };
-    text += &paragraph(&format!(
-        "{parameters}{comma}{}, seed {seed}",
-        english::count(*trials, "trial")
-    ));
+    let trials = english::count(*trials, "trial");
+
+    let mut text = wrap_hanging(&format!("{experiment}: "), title);
+    text += &paragraph(&format!("{parameters}{comma}{trials}, seed {seed}"));
     text += &tables(rows);
     if let Some(published) = published {
-        text = format!("{text}\n{}", wrap_hanging("published: ", published.source));
+        text.push('\n');
+        text += &wrap_hanging("published: ", published.source);
         text += &tables(&published.rows);
     }
     text
+}
+
+/// Lays out rows as one table, or as several if one would be too wide. Each table repeats the key
+/// columns, which identify a row: those before `trials`, or else the first.
+fn tables(rows: &[Row]) -> String {
+    let Some(Row(first_row)) = rows.first() else { return String::new() };
+    let names: Vec<&'static str> = first_row.iter().map(|(name, _)| *name).collect();
+    let key_count = names.iter().position(|name| *name == "trials").unwrap_or(1);
+    let (key_columns, value_columns) = names.split_at(key_count);
+
+    let mut text = String::new();
+    // Add value columns until the table would be too wide, then start a new table. Each table gets
+    // at least one value column, however wide that is.
+    let mut columns = key_columns.to_vec();
+    for name in value_columns {
+        let has_value_column = columns.len() > key_count;
+        let widened = [&columns[..], &[*name]].concat();
+        let is_too_wide = table(rows, &widened).lines().any(|line| line.chars().count() > WIDTH);
+        if is_too_wide && has_value_column {
+            text += &table(rows, &columns);
+            columns.truncate(key_count);
+        }
+        columns.push(name);
+    }
+    text + &table(rows, &columns)
+}
+
+/// Lays out the given columns of the rows as a table, after a blank line.
+fn table(rows: &[Row], columns: &[&'static str]) -> String {
+    let mut formatted_rows = Vec::new();
+    for row in rows {
+        let cells = columns.iter().map(|name| (column_title(name), format_cell(row.get(name))));
+        formatted_rows.push(Row(cells.collect()));
+    }
+    format!("\n{}", in_columns(&formatted_rows))
+}
+
+fn column_title(name: &'static str) -> &'static str {
+    standard_term(name).unwrap_or_else(|| parameter_title(name))
+}
+
+fn format_cell(cell: Option<&Cell>) -> Cell {
+    match cell {
+        Some(Cell::Text(text)) => Cell::Text(standard_term(text).unwrap_or(text).to_owned()),
+        Some(number) => Cell::Text(with_separators(number)),
+        None => Cell::Unknown,
+    }
 }
 
 /// Translates a column name or value from the JSON output into the standard term shown in text
@@ -112,7 +170,8 @@ fn standard_term(name: &str) -> Option<&'static str> {
     })
 }
 
-/// Formats a table cell, with thousands separators if it is a number: `1,234.6`.
+/// Formats a table cell. Whole numbers get thousands separators. Other numbers from 10 upwards get
+/// those and one decimal, as in `1,234.6`. Smaller numbers keep the cell's own format.
 fn with_separators(cell: &Cell) -> String {
     match *cell {
         Cell::Whole(number) => english::thousands(number),
@@ -122,36 +181,4 @@ fn with_separators(cell: &Cell) -> String {
         }
         _ => cell.to_string(),
     }
-}
-
-/// Lays out rows as one table, or as several if one would be too wide. Each table repeats the
-/// columns that identify a row: those before `trials`, or else the first.
-fn tables(rows: &[Row]) -> String {
-    let Some(Row(first)) = rows.first() else { return String::new() };
-    let names: Vec<&'static str> = first.iter().map(|(name, _)| *name).collect();
-    let table = |columns: &[&'static str]| {
-        let cell = |row: &Row, name: &'static str| {
-            let cell = match row.get(name) {
-                Some(Cell::Text(text)) => {
-                    Cell::Text(standard_term(text).unwrap_or(text).to_owned())
-                }
-                Some(number) => Cell::Text(with_separators(number)),
-                None => Cell::Unknown,
-            };
-            (standard_term(name).unwrap_or_else(|| parameter_title(name)), cell)
-        };
-        let row = |row| Row(columns.iter().map(|name| cell(row, name)).collect());
-        format!("\n{}", in_columns(&rows.iter().map(row).collect::<Vec<_>>()))
-    };
-    let keys = names.iter().position(|name| *name == "trials").unwrap_or(1);
-    let (mut text, mut columns) = (String::new(), names[..keys].to_vec());
-    for name in &names[keys..] {
-        columns.push(name);
-        let is_too_wide = table(&columns).lines().any(|line| line.chars().count() > WIDTH);
-        if is_too_wide && columns.len() > keys + 1 {
-            text += &table(&columns[..columns.len() - 1]);
-            columns.drain(keys..columns.len() - 1);
-        }
-    }
-    text + &table(&columns)
 }

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::cli::{CliError, Result, print, print_json_line};
@@ -45,38 +46,39 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
         "" => None,
         query => Some(glossary::find(query).ok_or_else(|| unknown_term_error(query))?),
     };
-    match term {
-        _ if args.json => {
-            let terms = term.map_or_else(|| glossary::terms().collect(), |term| vec![term]);
-            print_json_line(
-                &json!({ "terms": terms.into_iter().map(as_json).collect::<Vec<_>>() }),
-            )?;
-        }
-        Some(term) => print(as_text(term))?,
-        None if args.markdown => print(markdown())?,
-        None => {
-            let sections = glossary::sections().iter().map(|section| {
-                let terms: Vec<String> = section.terms.iter().map(as_text).collect();
-                format!("{}\n\n{}", section.title.to_uppercase(), terms.join("\n"))
-            });
-            print(sections.collect::<Vec<_>>().join("\n"))?;
-        }
+
+    if args.json {
+        let terms: Vec<Value> = match term {
+            Some(term) => vec![as_json(term)],
+            None => glossary::terms().map(as_json).collect(),
+        };
+        print_json_line(&json!({ "terms": terms }))?;
+    } else if let Some(term) = term {
+        print(as_text(term))?;
+    } else if args.markdown {
+        print(all_as_markdown())?;
+    } else {
+        print(all_as_text())?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
 /// Builds the error for an unknown term. It suggests partial matches, or the nearest spelling.
 fn unknown_term_error(query: &str) -> CliError {
-    let partial = glossary::terms().filter(|term| term.matches(query)).take(SUGGESTIONS_MAX);
-    let partial: Vec<&str> = partial.map(|term| term.name.as_str()).collect();
-    let help = if partial.is_empty() {
+    let partial_matches: Vec<&str> = glossary::terms()
+        .filter(|term| term.matches(query))
+        .take(SUGGESTIONS_MAX)
+        .map(|term| term.name.as_str())
+        .collect();
+    let suggestion = if partial_matches.is_empty() {
         let names: Vec<&str> = glossary::terms().flat_map(Term::names).collect();
         did_you_mean(query, &names)
     } else {
-        Some(format!("did you mean {}?", one_of(&partial)))
+        Some(format!("did you mean {}?", one_of(&partial_matches)))
     };
-    let help = help.unwrap_or_else(|| "`faultlab glossary` lists all terms".to_owned());
-    let help = wrapped(&help, WIDTH - "help: ".len()).join("\n      ");
+
+    let advice = suggestion.as_deref().unwrap_or("`faultlab glossary` lists all terms");
+    let help = wrapped(advice, WIDTH - "help: ".len()).join("\n      ");
     CliError::from(format!("`{query}` is not in the glossary\nhelp: {help}"))
 }
 
@@ -89,11 +91,14 @@ fn open_command(term: &Term) -> String {
 }
 
 fn as_text(term: &Term) -> String {
-    let aliases = (!term.aliases.is_empty()).then(|| format!("Also: {}", term.aliases.join(", ")));
-    let paragraphs =
-        [Some(term.definition.clone()), aliases, Some(format!("See: {}", open_command(term)))];
+    let mut paragraphs = vec![term.definition.clone()];
+    if !term.aliases.is_empty() {
+        paragraphs.push(format!("Also: {}", term.aliases.join(", ")));
+    }
+    paragraphs.push(format!("See: {}", open_command(term)));
+
     let mut text = format!("{}\n", term.name);
-    for line in paragraphs.iter().flatten().flat_map(|paragraph| wrapped(paragraph, WIDTH - 2)) {
+    for line in paragraphs.iter().flat_map(|paragraph| wrapped(paragraph, WIDTH - 2)) {
         let _ = writeln!(text, "  {line}");
     }
     text
@@ -113,7 +118,15 @@ fn as_json(term: &Term) -> Value {
     })
 }
 
-fn markdown() -> String {
+fn all_as_text() -> String {
+    let mut sections = glossary::sections().iter().map(|section| {
+        let terms = section.terms.iter().map(as_text).join("\n");
+        format!("{}\n\n{terms}", section.title.to_uppercase())
+    });
+    sections.join("\n")
+}
+
+fn all_as_markdown() -> String {
     let mut page = MARKDOWN_HEADER.to_owned();
     for section in glossary::sections() {
         let _ = writeln!(page, "\n## {}", section.title);
@@ -123,6 +136,7 @@ fn markdown() -> String {
                 let _ = write!(page, " (also: {})", term.aliases.join(", "));
             }
             let definition = wrapped(&term.definition, WIDTH).join("\n");
+            // In Markdown, a backslash at the end of a line is a line break.
             let _ = writeln!(page, "\\\n{definition}\\\n`{}`", open_command(term));
         }
     }

@@ -1,4 +1,12 @@
 //! `faultlab grade`: replays and grades homework submitted as replay tokens.
+//!
+//! A talk can set an *exercise* as homework, and a student hands in a token of a run that solves
+//! it. If a talk's exercise has changed between releases, a run may solve any of its versions.
+//!
+//! A token encodes a run's scenario, its seed and the student's actions. Grading replays it and
+//! *marks* it, which yields a [`Marked`]: the actions (`how`), their number (`faults`), the
+//! violated properties (`broke`), and why the run is no solution (`lacks`), if it is none. Each
+//! submission becomes one row of a table or of a CSV file.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -7,12 +15,12 @@ use std::process::ExitCode;
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use super::present;
+use super::present::{self, NamedTalk};
 use crate::cli::homework_import::{self, Submission};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::{WIDTH, wrap_hanging};
-use crate::cli::{NOT_AS_EXPECTED, Result, print, print_error};
+use crate::cli::{Result, exit_code, print, print_error};
 use crate::english;
 use crate::lab::parse::name_lookup;
 use crate::lab::parse::translate_ron_errors::one_of;
@@ -21,7 +29,7 @@ use crate::lab::scenario::Scenario;
 use crate::lab::{Replay, RunCommand};
 use crate::oracles::display_names;
 use crate::sim::Instant;
-use crate::talks::exercises::Exercise;
+use crate::talks::exercises::{Edition, Exercise};
 use crate::talks::homework_grading::{Marked, normalize_scenario};
 
 /// The arguments of `grade`.
@@ -47,6 +55,7 @@ pub struct Args {
 
 /// The column names of the CSV output.
 const CSV_COLUMNS: [&str; 5] = ["name", "solved", "faults", "how", "what broke, or what it lacks"];
+/// The note for a run that now replays differently than it was recorded.
 const CHANGED_RUN: &str = "A corrected bug has changed this run, unless it was edited. This is the \
                            result of the same actions now, and the student may have seen another.";
 /// Maximum width of the name column. A longer name gets a line of its own.
@@ -75,185 +84,236 @@ impl GradeOutcome {
 /// The grading result for one student's submission.
 #[derive(Debug)]
 struct Row<'a> {
-    entry: &'a Submission,
-    solved: GradeOutcome,
+    submission: &'a Submission,
+    outcome: GradeOutcome,
     /// The name of the exercise that the run solves, if its talk has had several.
     exercise: Option<&'static str>,
+    /// What the student did in the run and what it violated, if it could be replayed.
     marked: Option<Marked>,
+    /// The explanation of the outcome.
     sentences: Vec<String>,
 }
 
-/// Key for detecting duplicate submissions: the seed, the user commands and the scenario. The time
-/// at which the replay token was saved is ignored.
-type DuplicateKey = (u64, Vec<(Instant, RunCommand)>, Scenario);
+/// Key for detecting duplicate submissions. The time at which the replay token was saved is
+/// ignored.
+#[derive(PartialEq)]
+struct RunIdentity {
+    seed: u64,
+    commands: Vec<(Instant, RunCommand)>,
+    scenario: Scenario,
+}
 
 /// Grades each submission. Exits with 1 if any is wrong, missing or unreadable.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let exercises = exercises(args)?;
+    let exercises = accepted_exercises(args)?;
     let class = homework_import::read(&args.files, &args.columns)?;
     let rows = grade_all(&class.entries, &exercises);
+
     if args.talk.is_none() {
         print_error(
             &"note: without --talk, a run passes if it violates any guarantee, even by one slow request",
         );
     }
-    for note in class.notes.iter().chain(&exercises_note(&exercises, &rows)) {
-        print_error(&format_args!("note: {}", strip_control_chars(note)));
+    for note in &class.notes {
+        print_note(note);
     }
+    if let Some(note) = exercises_note(&exercises, &rows) {
+        print_note(&note);
+    }
+
     print(if args.csv { csv(&rows)? } else { table(&rows) })?;
-    let is_solved = rows.iter().all(|row| row.solved == GradeOutcome::Yes);
-    Ok(ExitCode::from(if is_solved { 0 } else { NOT_AS_EXPECTED }))
+    Ok(exit_code(rows.iter().all(|row| row.outcome == GradeOutcome::Yes)))
 }
 
-/// Lists the exercises that a run may solve. There is at least one.
-fn exercises(args: &Args) -> Result<Vec<Exercise>> {
-    let Some(wanted) = &args.talk else { return Ok(vec![Exercise::ANY_VIOLATION]) };
-    let (name, talk) = present::talk(wanted)?;
+fn print_note(note: &str) {
+    print_error(&format_args!("note: {}", strip_control_chars(note)));
+}
+
+/// Lists the exercises that a run may solve, the current one first. There is at least one.
+fn accepted_exercises(args: &Args) -> Result<Vec<Exercise>> {
+    let Some(wanted_talk) = &args.talk else { return Ok(vec![Exercise::ANY_VIOLATION]) };
+    let NamedTalk { name, talk } = present::load_talk(wanted_talk)?;
     let homework = talk.homework.ok_or_else(|| format!("the talk {name} has no homework"))?;
-    let mut all = Exercise::all_of(&name, homework);
+    let mut exercises = Exercise::all_of(&name, homework);
+
     if let Some(wanted) = &args.exercise {
-        let names: Vec<&str> = all.iter().filter_map(Exercise::name).collect();
+        let names: Vec<&str> = exercises.iter().filter_map(Exercise::name).collect();
         if names.is_empty() {
             return Err(format!("the talk {name} has only one exercise; omit --exercise").into());
         }
-        let found = name_lookup::find(wanted, names.iter().copied())
+        let chosen = name_lookup::find(wanted, names.iter().copied())
             .ok_or_else(|| name_lookup::unknown("exercise", wanted, &one_of(&names), &names))?;
-        all.retain(|it| it.name() == Some(found));
+        exercises.retain(|exercise| exercise.name() == Some(chosen));
     }
-    Ok(all)
+    Ok(exercises)
 }
 
-/// Says how many runs solve each exercise, if they had a choice.
+/// Says how many runs solve each exercise, if there is more than one.
 fn exercises_note(exercises: &[Exercise], rows: &[Row<'_>]) -> Option<String> {
-    let solved = |(name, releases)| {
+    let mut tallies = Vec::new();
+    for Edition { name, releases } in exercises.iter().filter_map(|exercise| exercise.edition) {
         let count = rows.iter().filter(|row| row.exercise == Some(name)).count();
-        format!("`{name}` ({releases}), solved by {count}")
-    };
-    let all: Vec<String> = exercises.iter().filter_map(|it| it.edition).map(solved).collect();
-    (all.len() > 1).then(|| {
-        format!(
-            "a run passes if it solves any exercise that this talk has had: {}. A run does not \
-             record which one you set, so name it with --exercise to accept only that one",
-            all.join("; ")
-        )
-    })
+        tallies.push(format!("`{name}` ({releases}), solved by {count}"));
+    }
+    if tallies.len() <= 1 {
+        return None;
+    }
+    Some(format!(
+        "a run passes if it solves any exercise that this talk has had: {}. A run does not \
+         record which one you set, so name it with --exercise to accept only that one",
+        tallies.join("; ")
+    ))
 }
 
-fn grade_all<'a>(entries: &'a [Submission], exercises: &[Exercise]) -> Vec<Row<'a>> {
-    let mut rows_by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    let mut runs: Vec<(DuplicateKey, &Submission)> = Vec::new();
-    let mut rows: Vec<Row<'a>> = Vec::new();
-    for (index, entry) in entries.iter().enumerate() {
-        set_task(&format!("grading submission {} of {}", index + 1, entries.len()));
-        let replay = entry.token.as_deref().map(Replay::from_token);
+/// Grades each submission, and notes which ones repeat another student's run.
+fn grade_all<'a>(submissions: &'a [Submission], exercises: &[Exercise]) -> Vec<Row<'a>> {
+    let mut first_submitters: Vec<(RunIdentity, &str)> = Vec::new();
+    let mut rows = Vec::new();
+    for (index, submission) in submissions.iter().enumerate() {
+        set_task(&format!("grading submission {} of {}", index + 1, submissions.len()));
+        let replay = submission.token.as_deref().map(Replay::from_token);
         let mut row = match &replay {
-            Some(Ok(replay)) => grade(entry, replay, exercises),
-            Some(Err(error)) => Row::unreadable(entry, error),
-            None => Row::without_token(entry),
+            Some(Ok(replay)) => grade(submission, replay, exercises),
+            Some(Err(error)) => Row::unreadable(submission, error),
+            None => Row::without_token(submission),
         };
+
         if let Some(Ok(replay)) = replay
-            && let Ok(scenario) = replay.scenario.scenario()
+            && let Some(identity) = RunIdentity::of(replay)
         {
-            let identity = (replay.seed, replay.acts, normalize_scenario(scenario));
-            match runs.iter().find(|(known, _)| *known == identity) {
-                Some((_, first)) if first.name == entry.name => {}
+            match first_submitters.iter().find(|(known, _)| *known == identity) {
+                None => first_submitters.push((identity, &submission.name)),
+                // A student who hands in the same run twice has not copied it.
+                Some((_, first)) if *first == submission.name => {}
                 Some((_, first)) => {
-                    row.sentences.push(format!("This is the same run as {}'s.", first.name));
+                    row.sentences.push(format!("This is the same run as {first}'s."));
                 }
-                None => runs.push((identity, entry)),
             }
-        }
-        if entry.token.is_some() {
-            rows_by_name.entry(&entry.name).or_default().push(index);
         }
         rows.push(row);
     }
     set_task("");
-    for indices in rows_by_name.values().filter(|indices| indices.len() > 1) {
-        for (number, index) in (1..).zip(indices) {
-            let all = indices.len();
-            rows[*index].sentences.push(format!("This is submission {number} of {all}."));
-        }
-    }
+
+    number_repeated_submissions(&mut rows);
     rows
 }
 
-/// Marks a run against the first exercise that it solves, or else against each.
-fn grade<'a>(entry: &'a Submission, replay: &Replay, exercises: &[Exercise]) -> Row<'a> {
-    let mut row = Row { sentences: Vec::new(), ..Row::new(entry, GradeOutcome::No, String::new()) };
-    let mut has_changed = false;
+impl RunIdentity {
+    fn of(replay: Replay) -> Option<RunIdentity> {
+        let scenario = normalize_scenario(replay.scenario.scenario().ok()?);
+        Some(RunIdentity { seed: replay.seed, commands: replay.acts, scenario })
+    }
+}
+
+/// Adds "submission 1 of 2" and so on to the rows of a student who submitted several tokens.
+fn number_repeated_submissions(rows: &mut [Row<'_>]) {
+    let mut indices_by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (index, row) in rows.iter().enumerate() {
+        let submission = row.submission;
+        if submission.token.is_some() {
+            indices_by_name.entry(&submission.name).or_default().push(index);
+        }
+    }
+
+    for indices in indices_by_name.values().filter(|indices| indices.len() > 1) {
+        let total = indices.len();
+        for (number, index) in (1..).zip(indices) {
+            rows[*index].sentences.push(format!("This is submission {number} of {total}."));
+        }
+    }
+}
+
+/// Marks a run against the first exercise that it solves. If it solves none, the row says why for
+/// each.
+fn grade<'a>(submission: &'a Submission, replay: &Replay, exercises: &[Exercise]) -> Row<'a> {
+    let mut row = Row::new(submission, GradeOutcome::No, Vec::new());
+    let mut replays_differently = false;
     for exercise in exercises {
-        let marked = match exercise.mark(replay) {
-            Ok(graded) => {
-                has_changed |= graded.has_changed;
-                graded.marked
-            }
-            Err(error) => return Row::unreadable(entry, &error),
+        let graded = match exercise.mark(replay) {
+            Ok(graded) => graded,
+            Err(error) => return Row::unreadable(submission, &error),
         };
-        let name = exercise.name();
-        let Some(reason) = &marked.lacks else {
-            row = Row::solved(entry, marked, name);
-            // The student may have been set the current exercise, and have broken its rules.
-            let current = exercises[0].name().filter(|it| Some(*it) != name);
-            row.sentences
-                .extend(current.map(|exercise| format!("It does not solve `{exercise}`.")));
+        replays_differently |= graded.has_changed;
+
+        let Some(reason_unsolved) = &graded.marked.lacks else {
+            row = Row::solved(submission, graded.marked, exercise.name());
+            // If the run solves only a former exercise, say so. The teacher may have set the
+            // current one, whose rules the run does not satisfy.
+            if let Some(current) = exercises[0].name()
+                && exercise.name() != Some(current)
+            {
+                row.sentences.push(format!("It does not solve `{current}`."));
+            }
             break;
         };
-        row.sentences.extend(name.map(|name| format!("Against `{name}`:")));
-        row.sentences.push(reason.clone());
-        // The first exercise is the current one. A former one may not even replay the run.
-        row.marked.get_or_insert(marked);
+        if let Some(name) = exercise.name() {
+            row.sentences.push(format!("Against `{name}`:"));
+        }
+        row.sentences.push(reason_unsolved.clone());
+        // Keep the marks from the first exercise, which is the current one. A former exercise may
+        // not even replay the run.
+        row.marked.get_or_insert(graded.marked);
     }
-    if has_changed {
+
+    if replays_differently {
         row.sentences.insert(0, CHANGED_RUN.to_owned());
     }
     row
 }
 
 impl<'a> Row<'a> {
-    fn new(entry: &'a Submission, solved: GradeOutcome, sentence: String) -> Row<'a> {
-        Row { entry, solved, exercise: None, marked: None, sentences: vec![sentence] }
+    fn new(submission: &'a Submission, outcome: GradeOutcome, sentences: Vec<String>) -> Row<'a> {
+        Row { submission, outcome, exercise: None, marked: None, sentences }
     }
 
-    fn solved(entry: &'a Submission, marked: Marked, exercise: Option<&'static str>) -> Row<'a> {
+    fn solved(
+        submission: &'a Submission,
+        marked: Marked,
+        exercise: Option<&'static str>,
+    ) -> Row<'a> {
         let name = exercise.map(|name| format!(" `{name}`")).unwrap_or_default();
-        let mut row =
-            Row::new(entry, GradeOutcome::Yes, format!("The run solves the exercise{name}."));
-        let broke: Vec<&str> =
-            marked.broke.iter().map(|id| display_names::for_property(id).guarantee).collect();
-        if !broke.is_empty() {
-            row.sentences.push(format!("It violates {}.", english::list(&broke, "and")));
+        let mut sentences = vec![format!("The run solves the exercise{name}.")];
+        if !marked.broke.is_empty() {
+            let violated = marked.broke.iter().map(|id| display_names::for_property(id).guarantee);
+            sentences.push(format!("It violates {}.", english::list(violated, "and")));
         }
-        Row { exercise, marked: Some(marked), ..row }
+        Row { submission, outcome: GradeOutcome::Yes, exercise, marked: Some(marked), sentences }
     }
 
-    fn without_token(entry: &'a Submission) -> Row<'a> {
-        let Some((file, why)) = entry.file.as_ref().zip(entry.damage.as_ref()) else {
-            let sentence = "No replay token was submitted.".to_owned();
-            return Row::new(entry, GradeOutcome::Missing, sentence);
-        };
-        let file = file.file_name().unwrap_or_default().display();
-        Row::new(entry, GradeOutcome::Unreadable, format!("The file {file} cannot be read: {why}."))
+    /// Builds the row of a submission that has no token: its file is damaged, or nothing was handed
+    /// in.
+    fn without_token(submission: &'a Submission) -> Row<'a> {
+        if let Some(path) = &submission.file
+            && let Some(reason) = &submission.damage
+        {
+            let file = path.file_name().unwrap_or_default().display();
+            let sentence = format!("The file {file} cannot be read: {reason}.");
+            return Row::new(submission, GradeOutcome::Unreadable, vec![sentence]);
+        }
+        let sentence = "No replay token was submitted.".to_owned();
+        Row::new(submission, GradeOutcome::Missing, vec![sentence])
     }
 
-    fn unreadable(entry: &'a Submission, error: &ReplayError) -> Row<'a> {
-        let why = match error {
+    fn unreadable(submission: &'a Submission, error: &ReplayError) -> Row<'a> {
+        let reason = match error {
             ReplayError::Token(token::BadToken::NoToken(_)) => {
                 format!("its start is missing or changed; expected FL{}-", token::VERSION)
             }
             ReplayError::Unreadable(report) => report.message.to_string(),
             other => other.to_string(),
         };
-        let sentence = format!("The submission on line {} cannot be read: {why}.", entry.line);
-        Row::new(entry, GradeOutcome::Unreadable, sentence)
+        let line = submission.line;
+        let sentence = format!("The submission on line {line} cannot be read: {reason}.");
+        Row::new(submission, GradeOutcome::Unreadable, vec![sentence])
     }
 
     /// Returns the cells in the order of `CSV_COLUMNS`.
     fn cells(&self) -> [String; 5] {
         let marked = self.marked.as_ref();
-        let faults = marked.map(|marked| marked.faults.to_string()).unwrap_or_default();
-        let how = marked.map(|marked| marked.how.join("; ")).unwrap_or_default();
-        [&self.entry.name, self.solved.as_str(), &faults, &how, &self.sentences.join(" ")]
+        let fault_count = marked.map(|marked| marked.faults.to_string()).unwrap_or_default();
+        let actions = marked.map(|marked| marked.how.join("; ")).unwrap_or_default();
+        let result = self.sentences.join(" ");
+        [&self.submission.name, self.outcome.as_str(), &fault_count, &actions, &result]
             .map(strip_control_chars)
     }
 }
@@ -264,62 +324,68 @@ fn strip_control_chars(text: &str) -> String {
     single_line(text).chars().filter(|c| !is_bidi(c)).collect()
 }
 
+/// Lays out the rows under a heading. The actions have no heading, because `table_row` appends them
+/// to the result.
+fn table(rows: &[Row<'_>]) -> String {
+    let mut lines = vec![["name", "solved", "faults", "", "result"].map(str::to_owned)];
+    lines.extend(rows.iter().map(Row::cells));
+
+    let name_widths = lines.iter().map(|[name, ..]| name.width());
+    let name_width = name_widths.filter(|width| *width <= NAME_WIDTH_MAX).max().unwrap_or(0);
+    let outcome_width = lines.iter().map(|[_, outcome, ..]| outcome.width()).max().unwrap_or(0);
+    lines.iter().map(|cells| table_row(cells, name_width, outcome_width)).collect()
+}
+
+/// Formats one row of the table. The user's actions follow the result, in the last column.
+fn table_row(cells: &[String; 5], name_width: usize, outcome_width: usize) -> String {
+    let [name, outcome, fault_count, actions, result] = cells;
+    let mut text = String::new();
+    let mut inline_name = name.as_str();
+    if name.width() > name_width {
+        text += &wrap_hanging("", &break_long_words(name, WIDTH));
+        inline_name = "";
+    }
+
+    let padding = " ".repeat(name_width - inline_name.width());
+    let prefix = format!("{inline_name}{padding}  {outcome:outcome_width$}  {fault_count:6}  ");
+    let details =
+        if actions.is_empty() { result.clone() } else { format!("{result} Injected: {actions}.") };
+    text + &wrap_hanging(&prefix, &break_long_words(&details, WIDTH - prefix.width()))
+}
+
 /// Inserts a space into each word that is wider than `width`, so that it can wrap.
 fn break_long_words(text: &str, width: usize) -> String {
-    let (mut out, mut column) = (String::new(), 0);
+    let mut out = String::new();
+    let mut word_width = 0;
     for c in text.chars() {
-        let own = c.width().unwrap_or(0);
-        column = if c == ' ' { 0 } else { column + own };
-        if column > width {
+        let char_width = c.width().unwrap_or(0);
+        word_width = if c == ' ' { 0 } else { word_width + char_width };
+        if word_width > width {
             out.push(' ');
-            column = own;
+            word_width = char_width;
         }
         out.push(c);
     }
     out
 }
 
-fn table(rows: &[Row<'_>]) -> String {
-    let head = ["name", "solved", "faults", "", "result"].map(str::to_owned);
-    let rows: Vec<[String; 5]> = std::iter::once(head).chain(rows.iter().map(Row::cells)).collect();
-    let widest = |column: usize| {
-        let widths = rows.iter().map(|row| row[column].width());
-        widths.filter(|width| *width <= NAME_WIDTH_MAX).max().unwrap_or(0)
-    };
-    let (name_width, solved_width) = (widest(0), widest(1));
-    let line = |[name, solved, faults, how, result]: &[String; 5]| {
-        let (above, name) = if name.width() > name_width {
-            (wrap_hanging("", &break_long_words(name, WIDTH)), "")
-        } else {
-            (String::new(), name.as_str())
-        };
-        let padding = " ".repeat(name_width - name.width());
-        let prefix = format!("{name}{padding}  {solved:solved_width$}  {faults:6}  ");
-        let how = if how.is_empty() { String::new() } else { format!(" Injected: {how}.") };
-        above
-            + &wrap_hanging(
-                &prefix,
-                &break_long_words(&format!("{result}{how}"), WIDTH - prefix.width()),
-            )
-    };
-    rows.iter().map(line).collect()
-}
-
 fn csv(rows: &[Row<'_>]) -> Result<String> {
-    // Spreadsheets evaluate a cell that starts with one of these characters as a formula, so such
-    // cells are escaped with an apostrophe.
-    let is_formula = |cell: &str| cell.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-    let escape = |cell: String| if is_formula(&cell) { format!("'{cell}") } else { cell };
     let mut bytes = Vec::new();
     let mut writer = csv::WriterBuilder::new()
         .quote_style(csv::QuoteStyle::Always)
         .terminator(csv::Terminator::CRLF)
         .from_writer(&mut bytes);
-    for cells in std::iter::once(CSV_COLUMNS.map(str::to_owned)).chain(rows.iter().map(Row::cells))
-    {
-        writer.write_record(cells.map(escape)).map_err(io::Error::from)?;
+    writer.write_record(CSV_COLUMNS).map_err(io::Error::from)?;
+    for row in rows {
+        writer.write_record(row.cells().map(escape_formula)).map_err(io::Error::from)?;
     }
     writer.flush()?;
     drop(writer);
     Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Puts an apostrophe before a cell that a spreadsheet would evaluate as a formula.
+fn escape_formula(cell: String) -> String {
+    let is_formula = cell.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
+    if is_formula { format!("'{cell}") } else { cell }
 }

@@ -1,14 +1,21 @@
 //! `faultlab handout`: writes the question sheet and the answer sheet of a talk.
+//!
+//! The question sheet shows a diagram of the system and the talk's questions. The answer sheet also
+//! needs the talk's screens, which are captured by playing the talk without a terminal. `Handout`
+//! writes the text of both; this module gathers its inputs and writes the files.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use super::present;
+use ratatui::buffer::Buffer;
+
+use super::present::{self, NamedTalk};
 use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::{Result, files, idle_lines, print, print_error};
-use crate::talks::{Phase, TalkStep};
-use crate::tui::app::talk_rehearsal::KeyTiming;
+use crate::talks::deck::Deck;
+use crate::talks::{Phase, Talk};
+use crate::tui::app::talk_rehearsal::{KeyTiming, RehearsedScreen};
 use crate::tui::app::{recording, talk_rehearsal};
 use crate::tui::export::svg::{ExportPalette, svg};
 
@@ -41,75 +48,126 @@ pub struct Args {
     pictures: Option<PathBuf>,
 }
 
+/// A document to print or write.
+struct Sheet<'a> {
+    file_stem: &'static str,
+    title: &'a str,
+    markdown: String,
+}
+
+impl Sheet<'_> {
+    fn render(&self, is_html: bool) -> String {
+        if is_html { markdown::to_html(self.title, &self.markdown) } else { self.markdown.clone() }
+    }
+}
+
 /// Prints the requested sheets, or writes them and their images to the `--pictures` directory.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let (name, talk) = present::talk(&args.talk)?;
-    idle_lines::warn_of_talk(&args.talk, &talk, usize::MAX);
-    let name = if name == args.talk { &name } else { "FILE" };
+    let NamedTalk { name, talk } = present::load_talk(&args.talk)?;
+    // Warn of lines that have no effect, on every slide of the talk.
+    let last_slide = usize::MAX;
+    idle_lines::warn_of_talk(&args.talk, &talk, last_slide);
+
     let needs_screens = !args.questions || args.pictures.is_some();
-    let screens = needs_screens.then(|| talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {}));
-    let mut screens = screens.unwrap_or_default();
-    // Skip the title screen, since the handout has its own title.
-    screens.retain(|shown| shown.stop.phase != Phase::Opens);
-    let system = recording::handout_diagram(&talk);
-    let picture = svg(&system, &ExportPalette::LIGHT);
-    let links_screens = args.pictures.is_some();
-    let diagram = match (args.html, links_screens) {
-        // Strip newlines from the SVG, because a blank line ends an HTML block in Markdown.
-        (true, _) => format!("<div>{}</div>", picture.replace('\n', "")),
-        (false, true) => format!("![The system at the start of the talk]({DIAGRAM_FILE})"),
-        (false, false) => format!("````text\n{}````", talk_rehearsal::text_of(&system)),
-    };
+    let screens = if needs_screens { capture_screens(&talk) } else { Vec::new() };
+    let diagram = recording::handout_diagram(&talk);
+    // A talk may carry a *deck* of slides, which gives the questions' context and the solution.
     let mut deck = talk.lesson_deck();
-    let context = |(index, step): (usize, &TalkStep)| {
-        deck.as_mut()
-            .filter(|_| step.asks.is_some())
-            .map(|it| it.context(index))
-            .unwrap_or_default()
-    };
-    let contexts = talk.beats.iter().enumerate().map(context).collect();
     let handout = Handout {
-        contexts,
-        solution: deck.map(|it| it.solution).unwrap_or_default(),
+        contexts: question_contexts(&talk, deck.as_mut()),
+        solution: deck.map(|deck| deck.solution).unwrap_or_default(),
         talk: &talk,
-        name,
+        // The homework prints this name in a `faultlab lab --talk` command. If loading changed the
+        // name, as it does by making a relative path absolute, print a placeholder instead.
+        name: if name == args.talk { &name } else { "FILE" },
         screens: &screens,
-        diagram,
+        diagram: diagram_markdown(&diagram, args),
         is_html: args.html,
-        links_screens,
+        links_screens: args.pictures.is_some(),
     };
-    let (questions, answers) = (handout.question_sheet(), handout.answer_sheet());
-    let sheets = match (args.questions, args.answers) {
-        (true, _) => vec![("questions", questions)],
-        (_, true) => vec![("answers", answers)],
-        _ => {
-            let both = format!("{questions}{PAGE_BREAK}{answers}");
-            vec![("handout", both), ("questions", questions), ("answers", answers)]
+    let sheets = requested_sheets(&handout, args);
+
+    match &args.pictures {
+        Some(folder) => {
+            write_pictures(folder, &diagram, &screens)?;
+            write_sheets(folder, &sheets, args.html)?;
         }
-    };
-    let render = |sheet: &str| {
-        if args.html { markdown::to_html(&talk.title, sheet) } else { sheet.to_owned() }
-    };
-    let Some(folder) = &args.pictures else {
-        print(render(&sheets[0].1))?;
-        return Ok(ExitCode::SUCCESS);
-    };
-    files::write_out(&folder.join(DIAGRAM_FILE), &picture)?;
-    for (index, shown) in screens.iter().enumerate() {
-        files::write_out(
-            &folder.join(screen_file(index)),
-            &svg(&shown.screen, &ExportPalette::LIGHT),
-        )?;
-    }
-    let path = |name: &str| folder.join(name).with_extension(if args.html { "html" } else { "md" });
-    for (name, sheet) in &sheets {
-        files::write_out(&path(name), &render(sheet))?;
-    }
-    print(format_args!("{}\n", path(sheets[0].0).display()))?;
-    if let [_, (questions, _), (answers, _)] = sheets[..] {
-        let [questions, answers] = [questions, answers].map(path);
-        let (questions, answers) = (questions.display(), answers.display());
-        print_error(&format!("The separate sheets are {questions} and {answers}."));
+        None => print(sheets[0].render(args.html))?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Plays the talk, and returns the screen at each pause.
+fn capture_screens(talk: &Talk) -> Vec<RehearsedScreen> {
+    let mut screens = talk_rehearsal::give(talk, KeyTiming::Hurried, |_, _| {});
+    // Skip the title screen, since the handout has its own title.
+    screens.retain(|screen| screen.stop.phase != Phase::Opens);
+    screens
+}
+
+/// Returns, for each step, what a reader without the slides must know to answer its question. The
+/// text is empty if the step has no question, or the talk has no deck of slides.
+fn question_contexts(talk: &Talk, deck: Option<&mut Deck>) -> Vec<String> {
+    let mut contexts = vec![String::new(); talk.beats.len()];
+    let Some(deck) = deck else { return contexts };
+    for (index, step) in talk.beats.iter().enumerate() {
+        if step.asks.is_some() {
+            contexts[index] = deck.context(index);
+        }
+    }
+    contexts
+}
+
+/// Returns the Markdown that shows the system diagram: inline SVG, a link to its file, or text.
+fn diagram_markdown(diagram: &Buffer, args: &Args) -> String {
+    if args.html {
+        // Strip newlines from the SVG, because a blank line ends an HTML block in Markdown.
+        format!("<div>{}</div>", svg(diagram, &ExportPalette::LIGHT).replace('\n', ""))
+    } else if args.pictures.is_some() {
+        format!("![The system at the start of the talk]({DIAGRAM_FILE})")
+    } else {
+        format!("````text\n{}````", talk_rehearsal::text_of(diagram))
+    }
+}
+
+/// Returns the one sheet that the flags select, or else the whole handout followed by its two
+/// halves.
+fn requested_sheets<'a>(handout: &Handout<'a>, args: &Args) -> Vec<Sheet<'a>> {
+    let sheet = |file_stem, markdown| Sheet { file_stem, title: &handout.talk.title, markdown };
+    let questions = handout.question_sheet();
+    let answers = handout.answer_sheet();
+    if args.questions {
+        vec![sheet("questions", questions)]
+    } else if args.answers {
+        vec![sheet("answers", answers)]
+    } else {
+        let both = format!("{questions}{PAGE_BREAK}{answers}");
+        vec![sheet("handout", both), sheet("questions", questions), sheet("answers", answers)]
+    }
+}
+
+fn write_pictures(folder: &Path, diagram: &Buffer, screens: &[RehearsedScreen]) -> Result<()> {
+    files::write_out(&folder.join(DIAGRAM_FILE), &svg(diagram, &ExportPalette::LIGHT))?;
+    for (index, captured) in screens.iter().enumerate() {
+        let picture = svg(&captured.screen, &ExportPalette::LIGHT);
+        files::write_out(&folder.join(screen_file(index)), &picture)?;
+    }
+    Ok(())
+}
+
+/// Writes the sheets, and prints their paths. Only the first path goes to standard output.
+fn write_sheets(folder: &Path, sheets: &[Sheet<'_>], is_html: bool) -> Result<()> {
+    let extension = if is_html { "html" } else { "md" };
+    let mut paths = Vec::new();
+    for sheet in sheets {
+        let path = folder.join(sheet.file_stem).with_extension(extension);
+        files::write_out(&path, &sheet.render(is_html))?;
+        paths.push(path.display().to_string());
+    }
+
+    print(format_args!("{}\n", paths[0]))?;
+    if let [_, questions, answers] = &paths[..] {
+        print_error(&format!("The separate sheets are {questions} and {answers}."));
+    }
+    Ok(())
 }

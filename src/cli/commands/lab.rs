@@ -27,34 +27,39 @@ pub struct Args {
     #[arg(long, conflicts_with = "talk")]
     manual: bool,
     #[command(flatten)]
-    pub look: launch_tui::DisplayOptions,
+    pub display: launch_tui::DisplayOptions,
 }
 
 /// Resolves the arguments to the run that the lab opens.
 pub fn start(args: &Args) -> Result<Start> {
-    if let Some(talk) = &args.talk {
-        return Ok(builtin_content::open_homework(&super::present::talk(talk)?.1, args.seed)?);
+    if let Some(wanted) = &args.talk {
+        let talk = super::present::load_talk(wanted)?.talk;
+        return Ok(builtin_content::open_homework(&talk, args.seed)?);
     }
     match launch_tui::resolve_start(&args.what, args.seed, &args.set)? {
         Start::Replay { .. } | Start::Reopened { .. } => Err(CliError::from(
             "expected a scenario, found a replay; use `faultlab replay`".to_owned(),
         )),
-        start if args.manual => Ok(stopped(start)),
+        start if args.manual => Ok(with_clock_stopped(start)),
         start => Ok(start),
     }
 }
 
-/// Stops the clock of a new run. A script does that by itself.
-fn stopped(start: Start) -> Start {
+/// Stops the clock of a new run, for manual mode. A scenario with a script does that by itself.
+///
+/// The result is a `Start::Replay`, because that variant carries a session that already exists. An
+/// incident is opened as its plain run.
+fn with_clock_stopped(start: Start) -> Start {
     let (scenario, seed, name) = match start {
         Start::Lab { scenario, seed, name } if !scenario.is_scripted() => (*scenario, seed, name),
-        Start::Described { described, seed, name } if !described.scenario.is_scripted() => {
-            (described.scenario, seed, name)
+        // `Described` is a scenario file, which may also have what-ifs.
+        Start::Described { described: file, seed, name } if !file.scenario.is_scripted() => {
+            (file.scenario, seed, name)
         }
-        Start::Incident { run, .. } => return stopped(*run),
+        Start::Incident { run, .. } => return with_clock_stopped(*run),
         other => return other,
     };
     let mut session = Session::new(scenario, seed);
-    session.apply(RunCommand::say(&Sentence::Stop));
+    session.apply(RunCommand::say(&Sentence::StopClock));
     Start::Replay { session: Box::new(session), name }
 }

@@ -1,4 +1,8 @@
 //! `faultlab lattice`: the hierarchy of failure models, with each claim tested by simulation.
+//!
+//! Each claim is an *arrow* between two failure models, such as "omission can simulate crash".
+//! `Proved` is the result of testing one, whether or not the runs support it. The output has three
+//! parts: the hierarchy, the tested claims, and the published bounds on the number of nodes.
 
 use std::fmt::Write;
 use std::process::ExitCode;
@@ -6,7 +10,7 @@ use std::process::ExitCode;
 use serde_json::json;
 
 use crate::cli::output::text_layout::{definitions, paragraph, wrap_long_lines};
-use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
+use crate::cli::{Result, core_count, exit_code, print, print_json_line, resolve_run_argument};
 use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
@@ -27,19 +31,18 @@ pub struct Args {
 
 /// Tests each claimed relation between failure models by simulation, and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let trials = Trials { count: args.trials, seed: args.seed, threads };
-    let mut proved: Vec<Proved> = Vec::new();
+    let trials = Trials { count: args.trials, seed: args.seed, threads: core_count() };
+    let mut results: Vec<Proved> = Vec::new();
     for arrow in ARROWS {
-        proved.push(arrow.prove(&trials)?);
+        results.push(arrow.prove(&trials)?);
     }
-    let all_confirmed = proved.iter().all(|one| one.holds);
+
     if args.json {
-        print_json_line(&json!({ "arrows": proved, "bounds": BOUNDS }))?;
+        print_json_line(&json!({ "arrows": results, "bounds": BOUNDS }))?;
     } else {
-        print(format_args!("{HIERARCHY}{}{}", claims(&proved), bounds()))?;
+        print(format_args!("{HIERARCHY}{}{}", describe_claims(&results), bounds_table()))?;
     }
-    Ok(if all_confirmed { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+    Ok(exit_code(results.iter().all(|result| result.holds)))
 }
 
 const HIERARCHY: &str = "\
@@ -53,7 +56,7 @@ is outside the chain: it is neither omission nor timing, and can violate safety 
 can.
 ";
 
-fn claims(proved: &[Proved]) -> String {
+fn describe_claims(results: &[Proved]) -> String {
     let mut text = String::new();
     for (claim, heading) in [
         (Claim::Imitates, "Inclusions: the other nodes cannot tell the two faults apart"),
@@ -61,28 +64,36 @@ fn claims(proved: &[Proved]) -> String {
         (Claim::CannotImitate, "Separations: random runs can support these claims, not prove them"),
     ] {
         let _ = writeln!(text, "\n{heading}");
-        for one in proved.iter().filter(|one| one.claim == claim) {
-            let doubt = if one.holds { "" } else { "NOT CONFIRMED: " };
-            let (by, of, evidence) =
-                (one.by.title(), one.of.title(), english::capitalised(&one.evidence));
-            let _ = writeln!(text, "  {doubt}{by} {} {of}", claim.words());
-            text += &wrap_long_lines(&format!("    {}\n    {evidence}.", one.says), 0);
+        for result in results.iter().filter(|result| result.claim == claim) {
+            text += &describe_result(result);
         }
     }
     text
 }
 
-fn bounds() -> String {
-    let row = |cells: [&str; 3]| {
-        let [first, second, third] =
-            cells.map(|cell| if cell == "none" { "impossible" } else { cell });
-        format!("{first:11}  {second:21}  {third}")
-    };
-    let head = ("", row(["synchronous", "partially synchronous", "asynchronous"]));
-    let rows = BOUNDS
-        .map(|bound| (bound.title(), row([bound.synchronous, bound.partial, bound.asynchronous])));
-    let rows: Vec<_> = std::iter::once(head).chain(rows).collect();
+/// Formats a claim, such as "omission (`by`) can simulate crash (`of`)", with its explanation and
+/// its evidence below it.
+fn describe_result(result: &Proved) -> String {
+    let warning = if result.holds { "" } else { "NOT CONFIRMED: " };
+    let claim = format!("{} {} {}", result.by.title(), result.claim.words(), result.of.title());
+    let evidence = english::capitalised(&result.evidence);
+    let details = wrap_long_lines(&format!("    {}\n    {evidence}.", result.says), 0);
+    format!("  {warning}{claim}\n{details}")
+}
+
+fn bounds_table() -> String {
+    let mut rows = vec![("", bounds_row(["synchronous", "partially synchronous", "asynchronous"]))];
+    for bound in BOUNDS {
+        let cells = [bound.synchronous, bound.partial, bound.asynchronous];
+        rows.push((bound.title(), bounds_row(cells)));
+    }
     let title = "Minimum number of nodes for consensus with t faulty nodes (Dwork, Lynch and \
                  Stockmeyer 1988)";
     format!("\n{}{}", paragraph(title), definitions(2, &rows))
+}
+
+fn bounds_row(cells: [&str; 3]) -> String {
+    let [synchronous, partial, asynchronous] =
+        cells.map(|cell| if cell == "none" { "impossible" } else { cell });
+    format!("{synchronous:11}  {partial:21}  {asynchronous}")
 }

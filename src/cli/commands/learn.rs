@@ -26,92 +26,108 @@ pub struct Args {
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
-    pub look: launch_tui::DisplayOptions,
-}
-
-/// Checks the lesson directory that the user gave, if any, and returns it as a list of zero or one
-/// paths. Fails if the directory contains no lessons.
-pub fn folders(named: Option<PathBuf>) -> Result<Vec<PathBuf>> {
-    let folders: Vec<PathBuf> = named.into_iter().collect();
-    for folder in &folders {
-        files::by_name(folder, EXTENSION)?;
-        if read_own(&folders).is_empty() {
-            let folder = folder.display();
-            return Err(CliError::from(format!("{folder} contains no lesson file (*{EXTENSION})")));
-        }
-    }
-    Ok(folders)
+    pub display: launch_tui::DisplayOptions,
 }
 
 /// Resolves the lesson to open, or the home screen if none is given. Any lesson directory or file
-/// in the arguments is added to `own`, the paths of user-written lessons.
-pub fn start(args: &Args, own: &mut Vec<PathBuf>) -> Result<Start> {
-    own.extend(folders(args.lessons.clone())?);
+/// in the arguments is added to `lesson_paths`, the paths of user-written lessons.
+pub fn start(args: &Args, lesson_paths: &mut Vec<PathBuf>) -> Result<Start> {
+    lesson_paths.extend(check_folder(args.lessons.clone())?);
     let Some(wanted) = args.lesson.as_deref() else { return Ok(Start::Home) };
-    let numbered = wanted.parse::<usize>().ok().filter(|_| !is_file(wanted));
-    let numbered = numbered.and_then(|number| LESSONS[..COURSE].get(number.checked_sub(1)?));
-    let user_lessons: Vec<(String, String)> = read_own(own)
-        .into_iter()
-        .map(|lesson| (stem(Path::new(&lesson.name)), lesson.name))
-        .collect();
-    let names = user_lessons.iter().map(|(stem, _)| stem.as_str());
-    let names = names.chain(LESSONS.iter().map(|(name, _)| *name));
-    let named = if is_file(wanted) {
-        None
-    } else {
-        name_lookup::find(wanted, names.clone()).or_else(|| topics::lesson_on(wanted))
-    };
-    let file = match named.or(numbered.map(|(name, _)| *name)) {
-        Some(name) => match user_lessons.iter().find(|(stem, _)| stem == name) {
-            Some((_, file)) => PathBuf::from(file),
-            None => return Ok(Start::Lesson(name.to_owned())),
-        },
-        None if is_file(wanted) => {
-            own.push(PathBuf::from(wanted));
-            PathBuf::from(wanted)
-        }
-        None => {
-            let mut names: Vec<&str> = names.collect();
-            let expected = format!(
-                "a file, a number from 1 to {COURSE}, a topic such as `partitions`, or one of {}",
-                names.join(", ")
-            );
-            names.extend(topics::all());
-            return Err(CliError::from(name_lookup::unknown("lesson", wanted, &expected, &names)));
-        }
-    };
-    // Parse the lesson now, so that any error is printed in full before the UI takes over the
-    // terminal.
-    let shown = file.display().to_string();
-    let text = decode(&shown, &read_lesson_bytes(&file)?)?;
-    require_kind(&shown, &text, "Lesson")?;
-    read_lesson(&shown, &text)?;
-    Ok(Start::Lesson(absolute_name(&file)))
+    if is_file(wanted) {
+        lesson_paths.push(PathBuf::from(wanted));
+        return start_file(Path::new(wanted));
+    }
+
+    // A user's lesson is named by its file stem, and hides a built-in lesson with that name.
+    let user_lessons = read_user_lessons(lesson_paths);
+    let user_files: Vec<&Path> =
+        user_lessons.iter().map(|lesson| Path::new(&lesson.name)).collect();
+    let user_names: Vec<String> = user_files.iter().map(|file| stem(file)).collect();
+    let name = find_lesson_name(wanted, &user_names)?;
+    match user_names.iter().position(|user_name| user_name == name) {
+        Some(index) => start_file(user_files[index]),
+        None => Ok(Start::Lesson(name.to_owned())),
+    }
+}
+
+/// Finds a lesson by its name, its topic or its number in the course.
+fn find_lesson_name<'a>(wanted: &str, user_names: &'a [String]) -> Result<&'a str> {
+    let mut names: Vec<&str> = user_names.iter().map(String::as_str).collect();
+    names.extend(LESSONS.iter().map(|(name, _)| *name));
+    let found = name_lookup::find(wanted, names.iter().copied())
+        .or_else(|| topics::lesson_on(wanted))
+        .or_else(|| numbered_lesson(wanted));
+    if let Some(name) = found {
+        return Ok(name);
+    }
+
+    let expected = format!(
+        "a file, a number from 1 to {COURSE}, a topic such as `partitions`, or one of {}",
+        names.join(", ")
+    );
+    names.extend(topics::all());
+    Err(CliError::from(name_lookup::unknown("lesson", wanted, &expected, &names)))
+}
+
+/// Returns the name of the course's lesson with this number, counting from 1.
+fn numbered_lesson(number: &str) -> Option<&'static str> {
+    let index = number.parse::<usize>().ok()?.checked_sub(1)?;
+    LESSONS[..COURSE].get(index).map(|(name, _)| *name)
+}
+
+/// Opens a lesson file. It is parsed now, so that any error is printed in full before the UI takes
+/// over the terminal.
+fn start_file(file: &Path) -> Result<Start> {
+    let name = file.display().to_string();
+    let text = decode(&name, &read_lesson_bytes(file)?)?;
+    require_kind(&name, &text, "Lesson")?;
+    read_lesson(&name, &text)?;
+    Ok(Start::Lesson(absolute_name(file)))
+}
+
+/// Checks the lesson directory that the user gave, if any, and returns it as a list of zero or one
+/// paths. Fails if the directory cannot be read or contains no lessons.
+pub fn check_folder(folder: Option<PathBuf>) -> Result<Vec<PathBuf>> {
+    let Some(folder) = folder else { return Ok(Vec::new()) };
+    // List the folder only to get the error if it cannot be read.
+    files::by_name(&folder, EXTENSION)?;
+    if read_user_lessons(std::slice::from_ref(&folder)).is_empty() {
+        let name = folder.display();
+        return Err(CliError::from(format!("{name} contains no lesson file (*{EXTENSION})")));
+    }
+    Ok(vec![folder])
 }
 
 /// Reads user-written lessons from the given files and directories.
-pub fn read_own(paths: &[PathBuf]) -> Vec<OwnLesson> {
+pub fn read_user_lessons(paths: &[PathBuf]) -> Vec<OwnLesson> {
     let mut lessons: Vec<OwnLesson> = Vec::new();
-    for place in paths {
-        let listed = files::by_name(place, EXTENSION);
-        let in_folder = listed.is_ok();
-        // `place` is a directory of lessons or a single file. Skip anything but regular files: a
-        // reload reads each lesson again, and reading a pipe a second time would block forever.
-        let files = listed.unwrap_or_else(|_| vec![place.clone()]);
-        for file in files.into_iter().filter(|file| file.is_file()) {
-            let name = absolute_name(&file);
-            let bytes = read_lesson_bytes(&file).map_err(|error| error.to_string());
-            let text =
-                bytes.and_then(|bytes| decode(&name, &bytes).map_err(|report| in_a_line(&report)));
+    for path in paths {
+        // A path that cannot be listed as a folder is taken to be a single lesson file.
+        let listing = files::by_name(path, EXTENSION);
+        let is_folder = listing.is_ok();
+        let files = listing.unwrap_or_else(|_| vec![path.clone()]);
+        // Skip anything but regular files: a reload reads each lesson again, and reading a pipe a
+        // second time would block forever.
+        for file in files.iter().filter(|file| file.is_file()) {
+            let name = absolute_name(file);
+            let text = read_lesson_text(file, &name);
             // A lesson directory may also contain scenario files. Skip those instead of reporting
             // them as broken lessons.
-            let is_other = in_folder && text.as_ref().is_ok_and(|text| !is_lesson(text));
-            if !is_other && lessons.iter().all(|known| known.name != name) {
+            let is_other_kind = is_folder && text.as_ref().is_ok_and(|text| !is_lesson(text));
+            let is_duplicate = lessons.iter().any(|lesson| lesson.name == name);
+            if !is_other_kind && !is_duplicate {
                 lessons.push(OwnLesson { name, text });
             }
         }
     }
     lessons
+}
+
+/// Reads and decodes a lesson file. An error is described in one line.
+fn read_lesson_text(file: &Path, name: &str) -> std::result::Result<String, String> {
+    let bytes = read_lesson_bytes(file).map_err(|error| error.to_string())?;
+    decode(name, &bytes).map_err(|report| in_a_line(&report))
 }
 
 fn read_lesson_bytes(file: &Path) -> std::result::Result<Vec<u8>, FileError> {

@@ -1,12 +1,19 @@
 //! `faultlab link`: prints a URL that opens a run, a lesson or a talk in the web build.
+//!
+//! What to open is in the URL's fragment, the part after `#`. It is one of:
+//!
+//! - the name of a built-in lesson or scenario;
+//! - a *replay token*, which encodes a whole run: its scenario, seed, user actions and time;
+//! - `TALK_LINK`, then a talk's name or a token, then optionally `/` and a step number;
+//! - `HOMEWORK_LINK`, then a talk's name.
+//!
+//! A *textbook moment* is a built-in scripted scenario that shows one point of a paper.
 
 use std::process::ExitCode;
 
-use super::present;
-use crate::cli::resolve_run_argument::{Position, RunSource};
-use crate::cli::{
-    CliError, Result, configured_web_url, print, resolve_run_argument, run_within_event_limit,
-};
+use super::present::{self, NamedTalk};
+use crate::cli::resolve_run_argument::{Position, Resolved, RunSource, SEED};
+use crate::cli::{Result, configured_web_url, print, resolve_run_argument, run_within_event_limit};
 use crate::lab::run_source::is_lesson;
 use crate::lab::{Replay, Session};
 use crate::lessons::LESSONS;
@@ -38,81 +45,105 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let page = configured_web_url::resolve_url(args.page.as_deref())?;
     if let Some(name) = &args.talk {
-        let link = format!("{HOMEWORK_LINK}{name}");
-        builtin_content::named(&link)?;
-        print(format_args!("{page}#{link}\n"))?;
+        let fragment = format!("{HOMEWORK_LINK}{name}");
+        // Fail now if the web build could not open the link.
+        builtin_content::named(&fragment)?;
+        print(format_args!("{page}#{fragment}\n"))?;
     }
-    for what in &args.what {
-        print(format_args!("{page}#{}\n", url_fragment(what, args)?))?;
+    for argument in &args.what {
+        print(format_args!("{page}#{}\n", url_fragment(argument, args)?))?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
-/// Links to a built-in talk by its name, and to a saved run by its token.
-fn talk_fragment(what: &str, args: &Args) -> Result<String> {
-    if args.seed.is_some() {
-        return Err(format!("--seed cannot be used with a talk, such as `{what}`").into());
-    }
-    let (mut name, talk) = present::talk(what)?;
-    if !talks::presentable().any(|it| it == name) {
-        let Ok(RunSource::Replay(replay)) = resolve_run_argument::given(what) else {
-            return Err(format!("only built-in talks, lessons, textbook moments and saved runs have a link to a step; `{what}` is none of them").into());
-        };
-        name = replay.to_token();
-    }
-    let step = args.at.as_ref().map(|it| it.step(&talk)).transpose()?;
-    Ok(format!(
-        "{TALK_LINK}{name}{}",
-        step.map(|it| format!("/{}", it.beat + 1)).unwrap_or_default()
-    ))
-}
-
 /// Returns the part of the link after `#`. It is the name of a built-in lesson or scenario if the
 /// name alone identifies what to open, and a replay token otherwise.
-fn url_fragment(what: &str, args: &Args) -> Result<String> {
-    let refuse = |message: String| Err(CliError::from(message));
-    let is_only_talk = talks::find(what).is_some() && RunSource::find(what, false).is_none();
+fn url_fragment(argument: &str, args: &Args) -> Result<String> {
+    // A name can belong to both a talk and a run. It then means the run, unless `--at` is a step.
+    let is_only_talk = talks::find(argument).is_some() && !is_builtin_run(argument);
     if is_only_talk || matches!(args.at, Some(Position::Step(_))) {
-        return talk_fragment(what, args);
+        return talk_fragment(argument, args);
     }
-    let at = args.at.as_ref().map(|it| it.time(None)).transpose()?;
-    if LESSONS.iter().any(|(name, _)| *name == what) {
-        if args.at.is_some() || args.seed.is_some() {
-            return refuse(format!(
-                "--at and --seed cannot be used with a lesson, such as `{what}`"
-            ));
+    let at = args.at.as_ref().map(|position| position.time(None)).transpose()?;
+
+    if LESSONS.iter().any(|(name, _)| *name == argument) {
+        if at.is_some() || args.seed.is_some() {
+            let message =
+                format!("--at and --seed cannot be used with a lesson, such as `{argument}`");
+            return Err(message.into());
         }
-        return Ok(what.to_owned());
+        return Ok(argument.to_owned());
     }
-    if resolve_run_argument::scenario_text(what).is_some_and(|text| is_lesson(&text)) {
-        return refuse(format!(
-            "{what} is a lesson file, and only built-in lessons have a link; send the file instead"
-        ));
+    if resolve_run_argument::scenario_text(argument).is_some_and(|text| is_lesson(&text)) {
+        let message = format!(
+            "{argument} is a lesson file, and only built-in lessons have a link; send the file \
+             instead"
+        );
+        return Err(message.into());
     }
-    let (source, own_seed) = resolve_run_argument::given_with_seed(what)?;
-    let (name, described) = match source {
-        RunSource::Replay(_) if args.seed.is_some() => {
-            return refuse(
-                "--seed cannot be used with a replay, which has its own seed".to_owned(),
-            );
-        }
-        RunSource::Replay(replay) => {
-            let moved = at.map(|at| replay.play_to(at)).transpose()?;
-            return Ok(moved.map_or(*replay, |session| Replay::of(&session)).to_token());
-        }
-        RunSource::Scenario(name, described) => (name, described),
+    run_fragment(argument, at, args.seed)
+}
+
+/// Links to a built-in talk by its name, and to a saved run by its token.
+fn talk_fragment(argument: &str, args: &Args) -> Result<String> {
+    if args.seed.is_some() {
+        return Err(format!("--seed cannot be used with a talk, such as `{argument}`").into());
+    }
+    let NamedTalk { name, talk } = present::load_talk(argument)?;
+    let target = if talks::presentable().any(|builtin| builtin == name) {
+        name
+    } else if let Ok(RunSource::Replay(replay)) = resolve_run_argument::read_source(argument) {
+        replay.to_token()
+    } else {
+        let message = format!(
+            "only built-in talks, lessons, textbook moments and saved runs have a link to a step; \
+             `{argument}` is none of them"
+        );
+        return Err(message.into());
     };
-    let is_builtin =
-        RunSource::find(&name, false).is_some() && !resolve_run_argument::is_file(what);
-    if is_builtin && args.at.is_none() && args.seed.is_none() {
+
+    let Some(position) = &args.at else { return Ok(format!("{TALK_LINK}{target}")) };
+    let step_number = position.step(&talk)?.beat + 1;
+    Ok(format!("{TALK_LINK}{target}/{step_number}"))
+}
+
+/// Links to a scenario or a replay, opened at the time `at` if that is set.
+fn run_fragment(argument: &str, at: Option<Instant>, seed: Option<u64>) -> Result<String> {
+    let Resolved { source, seed: saved_seed, .. } = resolve_run_argument::read(argument)?;
+    let (name, file) = match source {
+        RunSource::Replay(replay) => return replay_token(&replay, at, seed),
+        RunSource::Scenario(name, file) => (name, file),
+    };
+    let is_builtin = is_builtin_run(&name) && !resolve_run_argument::is_file(argument);
+    if is_builtin && at.is_none() && seed.is_none() {
         return Ok(name);
     }
-    let until = Instant(described.scenario.until.0);
-    let mut session = Session::new(described.scenario, args.seed.unwrap_or(own_seed));
-    if let Some(at) = at
-        && let Some(message) = run_within_event_limit::advance(&mut session, &name, at.min(until))?
-    {
-        return refuse(message);
+
+    // A name cannot carry a file, a seed or a time, so build the run and link to its token.
+    let end = Instant(file.scenario.until.0);
+    let mut session = Session::new(file.scenario, seed.or(saved_seed).unwrap_or(SEED));
+    if let Some(at) = at {
+        let limit_error = run_within_event_limit::advance(&mut session, &name, at.min(end))?;
+        if let Some(message) = limit_error {
+            return Err(message.into());
+        }
     }
     Ok(Replay::of(&session).to_token())
+}
+
+fn replay_token(replay: &Replay, at: Option<Instant>, seed: Option<u64>) -> Result<String> {
+    if seed.is_some() {
+        let message = "--seed cannot be used with a replay, which has its own seed".to_owned();
+        return Err(message.into());
+    }
+    Ok(match at {
+        Some(at) => Replay::of(&replay.play_to(at)?).to_token(),
+        None => replay.to_token(),
+    })
+}
+
+/// Returns whether `name` is the exact name of a built-in scenario or protocol.
+fn is_builtin_run(name: &str) -> bool {
+    let match_loosely = false;
+    RunSource::find(name, match_loosely).is_some()
 }

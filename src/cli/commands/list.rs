@@ -1,4 +1,4 @@
-//! `faultlab experiments`, `lessons`, `faults` and `scenarios`: the subcommands that list built-in
+//! `faultlab experiments`, `lessons`, `classes` and `scenarios`: the subcommands that list built-in
 //! content.
 
 use std::process::ExitCode;
@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, wrap_hanging};
 use crate::cli::{Result, print, print_json_line};
-use crate::experiments;
 use crate::experiments::harness::parameter::parameter_title;
-use crate::faults::{CATALOGUE_CAPTION, FAULTS};
+use crate::experiments::{self, Experiment};
+use crate::faults::{CATALOGUE_CAPTION, Class, FAULTS, Variant};
 use crate::lab::read_scenario;
 use crate::lab::scenario::builtin;
 use crate::lessons::{LESSONS, read_lesson};
@@ -33,112 +33,115 @@ struct ListItem {
 
 /// Lists the experiments with their parameters.
 pub fn experiments(args: Args) -> Result<ExitCode> {
-    let lines = experiments::all().map(|experiment| {
-        let parameters = experiment.parameters.iter();
-        let of_parameter = |p: &crate::experiments::Parameter| {
-            let expected = p.kind.expected();
-            json!({"name": p.name, "about": p.about, "default": p.default, "expected": expected})
-        };
-        let description = experiment.title.to_owned();
-        let part = |p: &experiments::Parameter| {
-            (parameter_title(p.name).to_owned(), format!("{} [default: {}]", p.about, p.default))
-        };
-        let children = experiment.parameters.iter().map(part).collect();
-        let json = json!({
-            "name": experiment.name,
-            "title": experiment.title,
-            "trials": experiment.trials,
-            "parameters": parameters.map(of_parameter).collect::<Vec<_>>(),
-        });
-        ListItem { name: experiment.name.to_owned(), description, children, json }
+    print_list("experiments", experiments::all().map(experiment_item).collect(), args)
+}
+
+fn experiment_item(experiment: &Experiment) -> ListItem {
+    let mut children = Vec::new();
+    let mut parameters_json = Vec::new();
+    for parameter in experiment.parameters {
+        let description = format!("{} [default: {}]", parameter.about, parameter.default);
+        children.push((parameter_title(parameter.name).to_owned(), description));
+        parameters_json.push(json!({
+            "name": parameter.name,
+            "about": parameter.about,
+            "default": parameter.default,
+            "expected": parameter.kind.expected(),
+        }));
+    }
+
+    let json = json!({
+        "name": experiment.name,
+        "title": experiment.title,
+        "trials": experiment.trials,
+        "parameters": parameters_json,
     });
-    list("experiments", lines.collect(), args)
+    let description = experiment.title.to_owned();
+    ListItem { name: experiment.name.to_owned(), description, children, json }
 }
 
 /// Lists the lessons in course order.
 pub fn lessons(args: Args) -> Result<ExitCode> {
-    let mut lines = Vec::new();
-    for (name, text) in LESSONS {
+    let mut items = Vec::new();
+    for &(name, text) in LESSONS {
         let lesson = read_lesson(name, text)?;
         let description = lesson.title.clone();
         let json = json!({ "name": name, "title": lesson.title, "minutes": lesson.minutes });
-        lines.push(ListItem { name: (*name).to_owned(), description, children: Vec::new(), json });
+        items.push(ListItem { name: name.to_owned(), description, children: Vec::new(), json });
     }
-    list("lessons", lines, args)
+    print_list("lessons", items, args)
 }
 
 /// Lists the failure classes with their variants.
-pub fn faults(args: Args) -> Result<ExitCode> {
+pub fn classes(args: Args) -> Result<ExitCode> {
     if !args.json {
         print(format_args!("{CATALOGUE_CAPTION}\nEach variant is listed with its two keys.\n\n"))?;
     }
-    let lines = FAULTS.iter().map(|class| {
-        let description = class.summary.to_owned();
-        let children = class.variants.iter().map(|variant| {
-            let keys = format!("{} {}  {}", class.digit, variant.letter, variant.title());
-            (keys, variant.summary.to_owned())
-        });
-        let variants = class.variants.iter().map(|variant| {
-            json!({
-                "letter": variant.letter,
-                "name": variant.name,
-                "summary": variant.summary,
-                "lost": variant.lost,
-                "kept": variant.kept,
-                "observed": variant.observed,
-                "heals": variant.heals,
-                "source": variant.source,
-            })
-        });
-        let json = json!({
-            "name": class.name,
-            "digit": class.digit,
-            "summary": class.summary,
-            "variants": variants.collect::<Vec<_>>(),
-        });
-        let name = match FAULTS.iter().find(|first| first.digit == class.digit) {
-            Some(first) if first.name != class.name => {
-                format!("{} (shares key {})", class.title(), first.digit)
-            }
-            _ => class.title().to_owned(),
-        };
-        ListItem { name, description, children: children.collect(), json }
+    print_list("faults", FAULTS.iter().map(|class| class_item(class)).collect(), args)
+}
+
+/// Describes a failure class. In the lab, the class's digit and a variant's letter are the two keys
+/// that inject the variant.
+fn class_item(class: &Class) -> ListItem {
+    // Classes can share a digit. Every class but the first with that digit says so in its name.
+    let name = match FAULTS.iter().find(|first| first.digit == class.digit) {
+        Some(first) if first.name != class.name => {
+            format!("{} (shares key {})", class.title(), first.digit)
+        }
+        _ => class.title().to_owned(),
+    };
+    let children = class.variants.iter().map(|variant| {
+        let label = format!("{} {}  {}", class.digit, variant.letter, variant.title());
+        (label, variant.summary.to_owned())
     });
-    list("faults", lines.collect(), args)
+    let json = json!({
+        "name": class.name,
+        "digit": class.digit,
+        "summary": class.summary,
+        "variants": class.variants.iter().map(variant_json).collect::<Value>(),
+    });
+    ListItem { name, description: class.summary.to_owned(), children: children.collect(), json }
+}
+
+fn variant_json(variant: &Variant) -> Value {
+    json!({
+        "letter": variant.letter,
+        "name": variant.name,
+        "summary": variant.summary,
+        "lost": variant.lost,
+        "kept": variant.kept,
+        "observed": variant.observed,
+        "heals": variant.heals,
+        "source": variant.source,
+    })
 }
 
 /// Lists the built-in scenarios.
 pub fn scenarios(args: Args) -> Result<ExitCode> {
-    let mut lines = Vec::new();
-    for (name, text) in builtin::SCENARIOS {
-        let title = read_scenario(name, text)?.title;
-        let json = json!({ "name": name, "title": title });
-        lines.push(ListItem {
-            name: (*name).to_owned(),
-            description: title,
-            children: Vec::new(),
-            json,
-        });
+    let mut items = Vec::new();
+    for &(name, text) in builtin::SCENARIOS {
+        let description = read_scenario(name, text)?.title;
+        let json = json!({ "name": name, "title": description });
+        items.push(ListItem { name: name.to_owned(), description, children: Vec::new(), json });
     }
-    list("scenarios", lines, args)
+    print_list("scenarios", items, args)
 }
 
-fn list(what: &str, lines: Vec<ListItem>, args: Args) -> Result<ExitCode> {
+/// Prints the items as JSON, as two columns or, if any has children, as separate blocks.
+fn print_list(json_key: &str, items: Vec<ListItem>, args: Args) -> Result<ExitCode> {
     if args.json {
-        let all: Vec<Value> = lines.into_iter().map(|line| line.json).collect();
-        print_json_line(&json!({ what: all }))?;
-    } else {
-        let width = lines.iter().map(|line| line.name.chars().count()).max().unwrap_or_default();
-        let nested = lines.iter().any(|line| !line.children.is_empty());
-        for (index, ListItem { name, description, children, .. }) in lines.iter().enumerate() {
-            let gap = if nested && index > 0 { "\n" } else { "" };
-            let name = if nested { format!("{name}: ") } else { format!("{name:width$}  ") };
-            print(format_args!(
-                "{gap}{}{}",
-                wrap_hanging(&name, description),
-                definitions(2, children)
-            ))?;
-        }
+        let values: Vec<Value> = items.into_iter().map(|item| item.json).collect();
+        print_json_line(&json!({ json_key: values }))?;
+        return Ok(ExitCode::SUCCESS);
+    }
+
+    let width = items.iter().map(|item| item.name.chars().count()).max().unwrap_or_default();
+    let is_nested = items.iter().any(|item| !item.children.is_empty());
+    for (index, ListItem { name, description, children, .. }) in items.iter().enumerate() {
+        let gap = if is_nested && index > 0 { "\n" } else { "" };
+        let label = if is_nested { format!("{name}: ") } else { format!("{name:width$}  ") };
+        let heading = wrap_hanging(&label, description);
+        print(format_args!("{gap}{heading}{}", definitions(2, children)))?;
     }
     Ok(ExitCode::SUCCESS)
 }

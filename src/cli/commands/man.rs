@@ -22,6 +22,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let mut page = Vec::new();
     match &args.command {
         None => {
+            // Replace the long epilogue with the short one, because the next line adds the rest of
+            // the long one as proper sections of the manual.
             Man::new(program.after_long_help(help_epilogue::AFTER_HELP)).render(&mut page)?;
             help_epilogue::man_page_sections().to_writer(&mut page)?;
         }

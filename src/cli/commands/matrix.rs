@@ -1,15 +1,19 @@
 //! `faultlab matrix`: runs the scripted scenarios of each protocol.
+//!
+//! The matrix has a row for each protocol and a column for each failure class. A *cell* is one
+//! scenario in it, and the cell's *demand* says whether the protocol must survive it or break.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use itertools::Itertools;
 use serde_json::json;
 
 use super::tolerance;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::{paragraph, wrap_long_lines};
-use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
+use crate::cli::{Result, core_count, exit_code, print, print_json_line, resolve_run_argument};
 use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::matrix::format_results::{CellResult, in_words};
@@ -60,79 +64,101 @@ const INTRODUCTION: &str = "The scripted scenarios. Many exceed the protocol's f
     disable a safeguard on purpose. To see what each protocol tolerates, run \
     `faultlab tolerance`.";
 
-/// Runs the command.
+const LEGEND: &str = "● scripted to hold   ○ scripted to break   ◐ some of each\n\
+                      · no scenario        ! unexpected result\n";
+
+/// Runs the selected scenarios, and prints their results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let demand = match args.demand.as_deref() {
-        None => None,
-        Some("survive") => Some(ExpectedOutcome::Survive),
-        Some("break") => Some(ExpectedOutcome::Break),
-        Some(other) => {
-            let wrong = format!("--demand: found `{other}`, expected survive or break");
-            return Err(wrong.into());
-        }
-    };
+    let demand = args.demand.as_deref().map(parse_demand).transpose()?;
+    // These two flags are older spellings of `faultlab tolerance`.
     if args.tolerance || args.store.is_some() {
-        let Args { protocol, threads, store, verbose, json, .. } = args;
-        let (protocol, store) = (protocol.clone(), store.clone());
-        let args =
-            tolerance::Args { protocol, store, threads: *threads, verbose: *verbose, json: *json };
-        return tolerance::run(&args);
+        return tolerance::run(&tolerance::Args {
+            protocol: args.protocol.clone(),
+            store: args.store.clone(),
+            threads: args.threads,
+            verbose: args.verbose,
+            json: args.json,
+        });
     }
-    let protocol = args.protocol.as_deref().map(name_lookup::protocol).transpose()?;
-    let protocol = protocol.map(|entry| entry.name);
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let threads = args.threads.map_or(threads, usize::from);
-    let wanted = cells()?.into_iter().filter(|cell| {
-        protocol.is_none_or(|name| cell.protocol == name)
-            && demand.is_none_or(|demand| cell.demand() == demand)
-    });
-    let wanted: Vec<Cell> = wanted.collect();
+
+    let selected = select_cells(args.protocol.as_deref(), demand)?;
+    let threads = args.threads.map_or_else(core_count, usize::from);
     let trials = Trials { count: args.seeds, seed: args.seed, threads };
-    let lines = compute(&wanted, &trials, |k| {
-        set_task(&format!("Scenario {} of {}", k + 1, wanted.len()));
+    let results = compute(&selected, &trials, |index| {
+        set_task(&format!("Scenario {} of {}", index + 1, selected.len()));
     });
     set_task("");
-    let wrong = lines.iter().filter(|line| !line.is_right()).count();
+
     if args.json {
-        print_json_line(&json!({ "seed": args.seed, "seeds": args.seeds, "cells": lines }))?;
+        print_json_line(&json!({ "seed": args.seed, "seeds": args.seeds, "cells": results }))?;
     } else {
-        let listed = lines.iter().filter(|line| args.verbose || !line.is_right());
-        let details = wrap_long_lines(&in_words(&listed.cloned().collect::<Vec<_>>()), 4);
-        print(format_args!(
-            "{}{details}\n{}\n",
-            grid(&lines),
-            total(lines.len(), args.seeds, wrong)
-        ))?;
+        // List the unexpected results, or all results with `--verbose`.
+        let listed = results.iter().filter(|result| args.verbose || !result.is_right());
+        let details = wrap_long_lines(&in_words(&listed.cloned().collect_vec()), 4);
+        print(format_args!("{}{details}\n{}\n", grid(&results), summary(&results, args.seeds)))?;
     }
-    Ok(if wrong == 0 { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+    Ok(exit_code(results.iter().all(CellResult::is_right)))
 }
 
-/// Renders the table, with one symbol per protocol and failure class.
-fn grid(lines: &[CellResult]) -> String {
-    let protocols = PROTOCOLS.iter().map(|entry| entry.name);
-    let protocols: Vec<&str> =
-        protocols.filter(|name| lines.iter().any(|line| line.protocol == *name)).collect();
+fn parse_demand(text: &str) -> Result<ExpectedOutcome> {
+    match text {
+        "survive" => Ok(ExpectedOutcome::Survive),
+        "break" => Ok(ExpectedOutcome::Break),
+        _ => Err(format!("--demand: found `{text}`, expected survive or break").into()),
+    }
+}
+
+fn select_cells(protocol: Option<&str>, demand: Option<ExpectedOutcome>) -> Result<Vec<Cell>> {
+    let protocol = protocol.map(name_lookup::protocol).transpose()?;
+    let selected = cells()?.into_iter().filter(|cell| {
+        protocol.is_none_or(|protocol| cell.protocol == protocol.name)
+            && demand.is_none_or(|demand| cell.demand() == demand)
+    });
+    Ok(selected.collect())
+}
+
+/// Renders the table, with one symbol per protocol and failure class. Its layout is:
+///
+/// ```text
+///           first class
+///           │   second class
+///           │   │   third class
+/// protocol  ●   ◐   ·
+/// ```
+fn grid(results: &[CellResult]) -> String {
+    let protocols: Vec<&str> = PROTOCOLS
+        .iter()
+        .map(|entry| entry.name)
+        .filter(|name| results.iter().any(|result| result.protocol == *name))
+        .collect();
     let width = protocols.iter().map(|name| name.len()).max().unwrap_or(0);
+    let classes = table_order().into_iter().map(|index| FAULTS[index]).collect_vec();
+
     let mut text = format!("{}{CATALOGUE_CAPTION}\n\n", paragraph(INTRODUCTION));
-    let classes: Vec<_> = table_order().into_iter().map(|index| FAULTS[index]).collect();
+    // Each column's heading has a line of its own, with a rule that leads down to the column.
     for (index, class) in classes.iter().enumerate() {
         let _ = writeln!(text, "{:width$}  {}{}", "", "│   ".repeat(index), class.title());
     }
     for protocol in protocols {
-        let marks = classes.iter().map(|class| {
-            let own = lines.iter().filter(|l| l.protocol == protocol && l.class == class.name);
-            outcome_symbol(&own.collect::<Vec<_>>())
-        });
-        let _ = writeln!(text, "{protocol:width$}  {}", marks.collect::<Vec<_>>().join("   "));
+        let mut symbols = classes.iter().map(|class| outcome_symbol(results, protocol, class.name));
+        let _ = writeln!(text, "{protocol:width$}  {}", symbols.join("   "));
     }
-    text + "\n● scripted to hold   ○ scripted to break   ◐ some of each\n\
-            · no scenario        ! unexpected result\n"
+    text + "\n" + LEGEND
 }
 
-fn outcome_symbol(lines: &[&CellResult]) -> &'static str {
-    let any = |demand| lines.iter().any(|line| line.demand == demand);
-    match (any(ExpectedOutcome::Survive), any(ExpectedOutcome::Break)) {
-        _ if lines.iter().any(|line| !line.is_right()) => "!",
+/// Returns the symbol from `LEGEND` for the scenarios of one protocol and failure class.
+fn outcome_symbol(all_results: &[CellResult], protocol: &str, class: &str) -> &'static str {
+    let results = all_results
+        .iter()
+        .filter(|result| result.protocol == protocol && result.class == class)
+        .collect_vec();
+    if results.iter().any(|result| !result.is_right()) {
+        return "!";
+    }
+
+    let some_survive = results.iter().any(|result| result.demand == ExpectedOutcome::Survive);
+    let some_break = results.iter().any(|result| result.demand == ExpectedOutcome::Break);
+    match (some_survive, some_break) {
         (true, false) => "●",
         (true, true) => "◐",
         (false, true) => "○",
@@ -140,15 +166,16 @@ fn outcome_symbol(lines: &[&CellResult]) -> &'static str {
     }
 }
 
-fn total(scenarios: usize, seeds: u64, unexpected: usize) -> String {
-    let seeds = if seeds == 0 {
+/// Sums up the results: `12 scenarios, 5 seeds each: all as expected`.
+fn summary(results: &[CellResult], seeds: u64) -> String {
+    let seeds_each = if seeds == 0 {
         String::new()
     } else {
         format!(", {} each", english::count(seeds, "seed"))
     };
-    let result = match unexpected {
+    let verdict = match results.iter().filter(|result| !result.is_right()).count() {
         0 => "all as expected".to_owned(),
-        some => english::count(some, "unexpected result"),
+        unexpected => english::count(unexpected, "unexpected result"),
     };
-    format!("{}{seeds}: {result}", english::count(scenarios, "scenario"))
+    format!("{}{seeds_each}: {verdict}", english::count(results.len(), "scenario"))
 }

@@ -1,8 +1,11 @@
 //! `faultlab mechanisms`: the catalogue of fault-tolerance mechanisms.
+//!
+//! A mechanism's *switch* is the setting that turns it on or off, such as `retry_budget`.
 
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, wrap_hanging};
@@ -11,28 +14,27 @@ use crate::lab::parse::name_lookup;
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::read_scenario;
 use crate::lab::scenario::{build_simulation, builtin};
-use crate::mechanisms as catalogue;
-use crate::mechanisms::Mechanism;
+use crate::mechanisms::{self, Mechanism, catalogue};
 use crate::protocols::PROTOCOLS;
 
 /// The mechanisms, grouped under the headings that `faultlab mechanisms` prints.
 static GROUPS: [(&str, &[Mechanism]); 16] = [
-    ("Clients", &crate::mechanisms::catalogue::clients::CLIENTS),
-    ("Overload protection", &crate::mechanisms::catalogue::overload::LOAD),
-    ("Monitoring", &crate::mechanisms::catalogue::monitoring::OBSERVERS),
-    ("Failure detection", &crate::mechanisms::catalogue::failure_detectors::DETECTORS),
-    ("Placement and rollout", &crate::mechanisms::catalogue::correlated_failures::PLACEMENT),
-    ("Data integrity", &crate::mechanisms::catalogue::data_integrity::INTEGRITY),
-    ("Quorums and durability", &crate::mechanisms::catalogue::quorums::PROMISES),
-    ("Leader election", &crate::mechanisms::catalogue::elections::ELECTIONS),
-    ("Log replication", &crate::mechanisms::catalogue::log_replication::LOGS),
-    ("Membership changes", &crate::mechanisms::catalogue::membership_changes::MEMBERS),
-    ("Paxos ballots", &crate::mechanisms::catalogue::paxos_ballots::BALLOTS),
-    ("Leases and failover", &crate::mechanisms::catalogue::primary_backup::LEASES),
-    ("Leaderless replication", &crate::mechanisms::catalogue::quorum_stores::REPLICAS),
-    ("Gossip and membership", &crate::mechanisms::catalogue::gossip::EPIDEMICS),
-    ("Byzantine fault tolerance", &crate::mechanisms::catalogue::byzantine_detection::LIARS),
-    ("Byzantine agreement", &crate::mechanisms::catalogue::bft_agreement::AGREEMENTS),
+    ("Clients", &catalogue::clients::CLIENTS),
+    ("Overload protection", &catalogue::overload::LOAD),
+    ("Monitoring", &catalogue::monitoring::OBSERVERS),
+    ("Failure detection", &catalogue::failure_detectors::DETECTORS),
+    ("Placement and rollout", &catalogue::correlated_failures::PLACEMENT),
+    ("Data integrity", &catalogue::data_integrity::INTEGRITY),
+    ("Quorums and durability", &catalogue::quorums::PROMISES),
+    ("Leader election", &catalogue::elections::ELECTIONS),
+    ("Log replication", &catalogue::log_replication::LOGS),
+    ("Membership changes", &catalogue::membership_changes::MEMBERS),
+    ("Paxos ballots", &catalogue::paxos_ballots::BALLOTS),
+    ("Leases and failover", &catalogue::primary_backup::LEASES),
+    ("Leaderless replication", &catalogue::quorum_stores::REPLICAS),
+    ("Gossip and membership", &catalogue::gossip::EPIDEMICS),
+    ("Byzantine fault tolerance", &catalogue::byzantine_detection::LIARS),
+    ("Byzantine agreement", &catalogue::bft_agreement::AGREEMENTS),
 ];
 
 /// The arguments of `mechanisms`.
@@ -50,36 +52,43 @@ pub struct Args {
 
 /// Lists the mechanisms, or describes one.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let chosen = match args.name.join(" ") {
-        name if name.is_empty() => catalogue::all().collect(),
-        name => vec![find(&name)?],
-    };
+    let name = args.name.join(" ");
+    let chosen = if name.is_empty() { mechanisms::all().collect() } else { vec![find(&name)?] };
     if args.json {
-        print_json_line(
-            &json!({ "mechanisms": chosen.into_iter().map(to_json).collect::<Vec<_>>() }),
-        )?;
+        let descriptions: Vec<Value> = chosen.into_iter().map(to_json).collect();
+        print_json_line(&json!({ "mechanisms": descriptions }))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let switches = Switches::of_protocols()?;
+
+    let protocols = protocol_switches()?;
     if args.verbose || !args.name.is_empty() {
-        let pages: Vec<String> = chosen.into_iter().map(|one| page(one, &switches)).collect();
-        print(pages.join("\n"))?;
+        print(chosen.into_iter().map(|mechanism| describe(mechanism, &protocols)).join("\n"))?;
     } else {
-        print(list(&switches))?;
+        print(table(&protocols))?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
 /// Finds a mechanism. The exact spelling wins, because `backoff` and `back-off` both exist.
 fn find(typed: &str) -> Result<&'static Mechanism> {
-    let names = |one: &'static Mechanism| [one.title(), one.name].into_iter().chain(one.switch);
-    let exact = catalogue::all().find(|one| names(one).any(|name| name == typed));
-    let similar = || catalogue::all().find(|one| names(one).any(|name| same_name(name, typed)));
-    exact.or_else(similar).ok_or_else(|| {
-        let titles: Vec<&str> = catalogue::all().map(Mechanism::title).collect();
+    let exact = mechanisms::all().find(|mechanism| names_of(mechanism).contains(&typed));
+    let found = exact.or_else(|| {
+        mechanisms::all()
+            .find(|mechanism| names_of(mechanism).iter().any(|name| same_name(name, typed)))
+    });
+    found.ok_or_else(|| {
+        let titles: Vec<&str> = mechanisms::all().map(Mechanism::title).collect();
         let expected = "a name from `faultlab mechanisms`";
         CliError::from(name_lookup::unknown("mechanism", typed, expected, &titles))
     })
+}
+
+fn names_of(mechanism: &Mechanism) -> Vec<&str> {
+    let mut names = vec![mechanism.title(), mechanism.name];
+    if let Some(switch) = mechanism.switch {
+        names.push(switch);
+    }
+    names
 }
 
 fn to_json(mechanism: &Mechanism) -> Value {
@@ -93,66 +102,84 @@ fn to_json(mechanism: &Mechanism) -> Value {
     })
 }
 
-/// Each protocol's name, with the mechanism switches that are available in its fault-free scenario.
-struct Switches(Vec<(&'static str, Vec<&'static str>)>);
-
-impl Switches {
-    fn of_protocols() -> Result<Switches> {
-        let mut all = Vec::new();
-        for entry in PROTOCOLS {
-            let name = builtin::steady(entry);
-            let scenario = read_scenario(&name, builtin::find(&name).unwrap_or_default())?;
-            all.push((entry.name, build_simulation::switches(&scenario)));
-        }
-        Ok(Switches(all))
-    }
-
-    /// Lists the protocols that have a mechanism's switch.
-    fn protocols(&self, mechanism: &Mechanism) -> Vec<&'static str> {
-        let is_in = |group: &[Mechanism]| group.iter().any(|one| one.name == mechanism.name);
-        if is_in(&crate::mechanisms::catalogue::overload::LOAD) {
-            return vec!["any, with `service`"];
-        }
-        if is_in(&crate::mechanisms::catalogue::monitoring::OBSERVERS) {
-            return vec!["any, with `monitors`"];
-        }
-        let has = |switches: &[&str]| mechanism.switch.is_some_and(|one| switches.contains(&one));
-        self.0.iter().filter(|(_, switches)| has(switches)).map(|(name, _)| *name).collect()
-    }
+/// A protocol, with the mechanism switches that are available in its fault-free scenario.
+struct ProtocolSwitches {
+    name: &'static str,
+    switches: Vec<&'static str>,
 }
 
-fn list(switches: &Switches) -> String {
-    let width = catalogue::all().map(|one| one.title().len()).max().unwrap_or(0);
+fn protocol_switches() -> Result<Vec<ProtocolSwitches>> {
+    let mut protocols = Vec::new();
+    for entry in PROTOCOLS {
+        let scenario_name = builtin::steady(entry);
+        let text = builtin::find(&scenario_name).unwrap_or_default();
+        let switches = build_simulation::switches(&read_scenario(&scenario_name, text)?);
+        protocols.push(ProtocolSwitches { name: entry.name, switches });
+    }
+    Ok(protocols)
+}
+
+/// Lists the protocols that have a mechanism's switch. Overload protection and monitoring belong to
+/// no protocol, so for those it names the scenario field that enables them instead.
+fn protocols_with(mechanism: &Mechanism, protocols: &[ProtocolSwitches]) -> Vec<&'static str> {
+    let is_in = |group: &[Mechanism]| group.iter().any(|member| member.name == mechanism.name);
+    if is_in(&catalogue::overload::LOAD) {
+        return vec!["any, with `service`"];
+    }
+    if is_in(&catalogue::monitoring::OBSERVERS) {
+        return vec!["any, with `monitors`"];
+    }
+
+    let Some(switch) = mechanism.switch else { return Vec::new() };
+    protocols
+        .iter()
+        .filter(|protocol| protocol.switches.contains(&switch))
+        .map(|protocol| protocol.name)
+        .collect()
+}
+
+/// Lists every mechanism on one line, under the heading of its group.
+fn table(protocols: &[ProtocolSwitches]) -> String {
+    let title_width = mechanisms::all().map(|mechanism| mechanism.title().len()).max().unwrap_or(0);
     let switch_width =
-        catalogue::all().filter_map(|one| one.switch).map(str::len).max().unwrap_or(0);
-    let mut text = format!("  {:width$}  {:switch_width$}  protocols\n", "mechanism", "switch");
-    for (group, mechanisms) in GROUPS {
-        let _ = writeln!(text, "{group}");
-        for mechanism in mechanisms {
-            let (title, switch) = (mechanism.title(), mechanism.switch.unwrap_or("-"));
-            let protocols = match &switches.protocols(mechanism)[..] {
-                few @ ([] | [_] | [_, _]) => few.join(", "),
-                many => format!("{} protocols", many.len()),
+        mechanisms::all().filter_map(|mechanism| mechanism.switch).map(str::len).max().unwrap_or(0);
+    let columns =
+        |title: &str, switch: &str| format!("  {title:title_width$}  {switch:switch_width$}  ");
+
+    let mut text = columns("mechanism", "switch") + "protocols\n";
+    for (heading, group) in GROUPS {
+        let _ = writeln!(text, "{heading}");
+        for mechanism in group {
+            let names = protocols_with(mechanism, protocols);
+            // Name up to two protocols, and only count any more.
+            let availability = if names.len() <= 2 {
+                names.join(", ")
+            } else {
+                format!("{} protocols", names.len())
             };
-            text +=
-                &wrap_hanging(&format!("  {title:width$}  {switch:switch_width$}  "), &protocols);
+            let prefix = columns(mechanism.title(), mechanism.switch.unwrap_or("-"));
+            text += &wrap_hanging(&prefix, &availability);
         }
     }
     text + "\n`faultlab mechanisms NAME` describes one; `run --set SWITCH=false` disables it.\n"
 }
 
-fn page(mechanism: &Mechanism, switches: &Switches) -> String {
-    let protocols = switches.protocols(mechanism).join(", ");
-    let alias = Some(mechanism.name).filter(|name| *name != mechanism.title());
-    let rows = [
-        ("protects against", Some(mechanism.contains)),
-        ("limitations", Some(mechanism.misses)),
-        ("cost", Some(mechanism.costs)),
-        ("switch", mechanism.switch),
-        ("protocols", Some(protocols.as_str()).filter(|names| !names.is_empty())),
-        ("name in JSON", alias),
-        ("source", Some(mechanism.source)),
+fn describe(mechanism: &Mechanism, protocols: &[ProtocolSwitches]) -> String {
+    let protocol_names = protocols_with(mechanism, protocols).join(", ");
+    let mut rows = vec![
+        ("protects against", mechanism.contains),
+        ("limitations", mechanism.misses),
+        ("cost", mechanism.costs),
     ];
-    let rows: Vec<_> = rows.into_iter().filter_map(|(label, text)| Some((label, text?))).collect();
+    if let Some(switch) = mechanism.switch {
+        rows.push(("switch", switch));
+    }
+    if !protocol_names.is_empty() {
+        rows.push(("protocols", &protocol_names));
+    }
+    if mechanism.name != mechanism.title() {
+        rows.push(("name in JSON", mechanism.name));
+    }
+    rows.push(("source", mechanism.source));
     format!("{}\n{}", mechanism.title(), definitions(2, &rows))
 }

@@ -1,5 +1,5 @@
-//! One module per subcommand, except for `list`, which holds the `experiments`, `lessons`, `faults`
-//! and `scenarios` commands.
+//! One module per subcommand, except for `list`, which holds the `experiments`, `lessons`,
+//! `classes` and `scenarios` commands.
 
 pub(crate) mod audit;
 pub(crate) mod check;

@@ -32,7 +32,7 @@ pub struct Args {
 
 /// Creates a file from the chosen template, and prints the command that opens it.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let (name, text, how) = match args.what {
+    let (default_file, text, next_step) = match args.what {
         Template::Mesh => ("mesh.ron", builtin::START, "Run it with: faultlab run"),
         Template::Lesson => ("lesson.ron", lessons::START, "Open it with: faultlab learn"),
         Template::Incident => {
@@ -40,13 +40,13 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         }
         Template::Talk => ("talk.ron", talks::TEMPLATE, "Present it with: faultlab present"),
     };
-    let file = args.file.clone().unwrap_or_else(|| name.into());
+
+    let file = args.file.clone().unwrap_or_else(|| default_file.into());
+    let name = file.display();
     if file.is_file() {
-        let shown = file.display();
-        return Err(CliError::from(format!("{shown} already exists; choose another name")));
+        return Err(CliError::from(format!("{name} already exists; choose another name")));
     }
     files::write_out(&file, text)?;
-    let shown = file.display();
-    print(format_args!("Created {shown}\n{how} {shown}\n"))?;
+    print(format_args!("Created {name}\n{next_step} {name}\n"))?;
     Ok(ExitCode::SUCCESS)
 }

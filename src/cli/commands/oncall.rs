@@ -1,8 +1,15 @@
 //! `faultlab oncall`: plays a case with a hidden fault, or prints its answer.
+//!
+//! A case begins with a *page*: the alerts that call the on-call engineer. Its answer is the
+//! *debrief*, which explains the fault, the evidence for it and the best response.
+//!
+//! A *decoy* is an event on the dashboard that has nothing to do with the fault. A *lookalike* is
+//! another failure class that is also accepted as the diagnosis.
 
-use std::fmt::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
+
+use itertools::Itertools;
 
 use crate::cli::launch_tui::{self, DisplayOptions};
 use crate::cli::output::oncall_json;
@@ -35,24 +42,31 @@ pub struct Args {
     #[arg(long, requires = "case")]
     json: bool,
     #[command(flatten)]
-    pub look: DisplayOptions,
+    pub display: DisplayOptions,
 }
 
-pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitCode> {
+/// Opens a case on the screen, or prints its debrief with `--answer` or `--json`.
+pub fn run(args: &Args, lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Result<ExitCode> {
     let number: Option<CaseNumber> = args.case.as_deref().map(str::parse).transpose()?;
-    if number.is_none() && (args.answer || args.json) {
-        return Err("an answer needs a case number, such as `faultlab oncall 4817 --answer`"
-            .to_owned()
-            .into());
-    }
-    let Some(number) = number.filter(|_| args.answer || args.json) else {
+    let wants_answer = args.answer || args.json;
+    if !wants_answer {
         let level = args.level.and_then(Level::from_number);
-        return launch_tui::open_with(own, look, "`faultlab oncall CASE --answer`", &|state| {
+        let headless_alternative = "`faultlab oncall CASE --answer`";
+        return launch_tui::open_with(lesson_paths, display, headless_alternative, &|state| {
             on_call::open(state, number, level);
         });
+    }
+
+    let Some(number) = number else {
+        let message = "an answer needs a case number, such as `faultlab oncall 4817 --answer`";
+        return Err(message.to_owned().into());
     };
-    let debrief = Debrief::of(&Investigation::by_reference(Dealer::deal(number)));
-    let (report, token) = (Report::of(&debrief), Replay::of(&debrief.session).to_token());
+    // Nobody plays the case, so generate it from its number and let as much time pass as the
+    // reference procedure needs to diagnose it.
+    let case = Dealer::deal(number);
+    let debrief = Debrief::of(&Investigation::by_reference(case));
+    let report = Report::of(&debrief);
+    let token = Replay::of(&debrief.session).to_token();
     if args.json {
         print_json_line(&oncall_json::answer(&debrief, &report, &token))?;
     } else {
@@ -61,38 +75,79 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitC
     Ok(ExitCode::SUCCESS)
 }
 
+/// Formats the debrief as text, with a blank line between its sections. `report` holds the wording
+/// of `debrief`, and `token` replays the run.
 fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
-    let seen = &debrief.telemetry;
-    let mut out = paragraph(&english::capitalised(&text::titles(report.number, false)[0]));
-    out += &paragraph(&format!("The page: {}.", text::alerts(seen.system, &seen.page)));
-    let _ = writeln!(out, "\n{}", paragraph(&report.summary()));
-    let chain =
-        [("fault", &report.faults), ("error", &report.errors), ("failure", &report.failures)];
-    out += &definitions(2, &chain.map(|(name, texts)| (name, texts.join(" "))));
-    out += "\nWhat the evidence showed, 4 s after the page\n";
-    for lines in &report.evidence {
-        let line = |it: &text::Evidence| format!("{}: {}", it.observation, it.conclusion);
-        out += &definitions(2, &lines.iter().map(|it| ("-", line(it))).collect::<Vec<_>>());
+    let sections = [
+        introduction(debrief, report),
+        diagnosis(report),
+        evidence(report),
+        recommendation(report),
+        reruns(report),
+        paragraph(&format!("Still open: {}", report.follow_up().join(" "))),
+        further_study(report, token),
+    ];
+    sections.join("\n")
+}
+
+fn introduction(debrief: &Debrief, report: &Report) -> String {
+    let is_exam = false;
+    let [longest_title, ..] = text::titles(report.number, is_exam);
+    let alerts = text::alerts(debrief.telemetry.system, &debrief.telemetry.page);
+    paragraph(&english::capitalised(&longest_title)) + &paragraph(&format!("The page: {alerts}."))
+}
+
+fn diagnosis(report: &Report) -> String {
+    let cause_chain = [
+        ("fault", report.faults.join(" ")),
+        ("error", report.errors.join(" ")),
+        ("failure", report.failures.join(" ")),
+    ];
+    format!("{}\n{}", paragraph(&report.summary()), definitions(2, &cause_chain))
+}
+
+fn evidence(report: &Report) -> String {
+    let mut out = "What the evidence showed, 4 s after the page\n".to_owned();
+    for clues in &report.evidence {
+        let bullets = clues.iter().map(|clue| ("-", describe_clue(clue)));
+        out += &definitions(2, &bullets.collect_vec());
     }
-    out.extend(report.decoys.iter().map(|text| paragraph(text)));
+    if let Some(decoys) = &report.decoys {
+        out += &paragraph(decoys);
+    }
     if !report.lookalikes.is_empty() {
         out += "\nWhat could not be told apart\n";
-        out.extend(report.lookalikes.iter().map(|text| paragraph(text)));
+        out += &paragraphs(&report.lookalikes);
     }
-    out += "\nThe recommended response\n";
-    let advice = report.recommendation.iter();
-    let advice = advice
-        .map(|it| (it.purpose, format!("{}. {}", english::capitalised(&it.action), it.reason)));
-    out += &definitions(2, &advice.collect::<Vec<_>>());
-    let _ = write!(out, "\n{}", paragraph(&format!("Reruns, {}", report.measure[0])));
-    let actions = report
-        .actions
-        .iter()
-        .map(|it| (&it.label, format!("{}, {}  {}", it.result(), it.ending, it.tag)));
-    out += &definitions(2, &actions.collect::<Vec<_>>());
-    out.extend(report.notes.iter().map(|text| paragraph(text)));
-    let _ =
-        write!(out, "\n{}", paragraph(&format!("Still open: {}", report.follow_up().join(" "))));
+    out
+}
+
+fn describe_clue(clue: &text::Evidence) -> String {
+    format!("{}: {}", clue.observation, clue.conclusion)
+}
+
+fn recommendation(report: &Report) -> String {
+    let steps = report.recommendation.iter().map(|step| {
+        (step.purpose, format!("{}. {}", english::capitalised(&step.action), step.reason))
+    });
+    format!("The recommended response\n{}", definitions(2, &steps.collect_vec()))
+}
+
+/// Lists how the case ends with each action that the engineer could take.
+fn reruns(report: &Report) -> String {
+    let actions = report.reruns.iter().map(|action| {
+        (&action.label, format!("{}, {}  {}", action.result(), action.ending, action.tag))
+    });
+    paragraph(&format!("Reruns, {}", report.measure.long))
+        + &definitions(2, &actions.collect_vec())
+        + &paragraphs(&report.notes)
+}
+
+fn further_study(report: &Report, token: &str) -> String {
     let lesson = format!("faultlab learn {}  ({})", report.lesson, lessons::label(report.lesson));
-    format!("{out}\nLesson: {lesson}\nThis run in the lab:\nfaultlab replay {token}\n")
+    format!("Lesson: {lesson}\nThis run in the lab:\nfaultlab replay {token}\n")
+}
+
+fn paragraphs(texts: &[String]) -> String {
+    texts.iter().map(|text| paragraph(text)).collect()
 }

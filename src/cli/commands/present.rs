@@ -1,41 +1,46 @@
 //! `faultlab present`: presents a talk, controlled with a presentation remote.
+//!
+//! A lesson, an incident, a script or a saved run can be presented too, and is first converted into
+//! a talk. `--check` *rehearses* a talk: it plays every step without a screen, and collects the
+//! *surprises*, which are the things that do not go as written.
+//!
+//! A talk is a list of *steps* (`Talk::beats`), each of which plays part of a run. A *textbook
+//! moment* is a built-in scripted scenario that shows one point of a paper. An *idle line* is a
+//! line of a script or talk that has no effect. The `require_…_fit` calls refuse a run that would
+//! exceed the limit on simulated events.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::UNIX_EPOCH;
 
-use crate::cli::files::ReadResult as Read;
 use crate::cli::output::text_layout::{paragraph, wrap_hanging, wrap_long_lines};
-use crate::cli::resolve_run_argument::{is_file, require_kind};
+use crate::cli::resolve_run_argument::{is_file, read_text, require_kind};
 use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, files, former_scenarios, idle_lines, launch_tui, print,
-    print_error,
+    CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print,
+    print_error, talk_state,
 };
 use crate::english;
 use crate::incidents;
+use crate::lab::parse::name_lookup;
 use crate::lab::parse::source_map::locate_field;
-use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::script;
-use crate::lab::{Replay, RunSource, decode, read_ron, write_ron};
+use crate::lab::{Replay, RunSource};
 use crate::lessons::read_lesson;
 use crate::sim::Span;
 use crate::talks;
-use crate::talks::deck::Surprise;
+use crate::talks::deck::{IdleLine, RehearsalProblem};
 use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
-use crate::tui::app::talk_rehearsal;
+use crate::tui::app::talk_rehearsal::{self, RehearsedScreen};
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
 
-/// The file in the data directory that stores how far the current talk has advanced.
-const STATE_FILE: &str = "talk.ron";
-/// Maximum size in bytes of a command that the speaker notes window sends to the talk.
-const COMMAND_BYTES_MAX: u64 = 200;
 /// An interrupted talk is resumed if it is reopened within this many seconds of its last step.
 /// After that, it is assumed to be a new lecture.
 const RESUME_WINDOW_SECS: u64 = 2 * 3_600;
+/// The seed of the random key presses with which `--check` rehearses a talk.
+const REHEARSAL_SEED: u64 = 1;
 
 /// The arguments of `present`.
 #[derive(Debug, clap::Args)]
@@ -48,91 +53,24 @@ pub struct Args {
     #[arg(long)]
     check: bool,
     #[command(flatten)]
-    pub look: launch_tui::DisplayOptions,
+    pub display: launch_tui::DisplayOptions,
 }
 
-/// Loads a talk and returns it with a name that can be used to load it again.
-pub fn talk(wanted: &str) -> Result<(String, Talk)> {
-    if token::is_meant(wanted) {
-        let talk = from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?;
-        require_talk_fit("token", &talk)?;
-        return require_steps(wanted.to_owned(), talk);
-    }
-    let names = talks::presentable().chain(
-        incidents::INCIDENTS
-            .iter()
-            .map(|(name, _)| *name)
-            .filter(|name| talks::find(name).is_none()),
-    );
-    if let Some(name) = name_lookup::find(wanted, names.clone()).filter(|_| !is_file(wanted)) {
-        let talk = talks::present(name).transpose()?;
-        let talk = talk.or_else(|| incidents::find(name).map(talks::from_incident::build_talk));
-        let talk = talk.expect("the name is in one of the lists");
-        return require_steps(name.to_owned(), talk);
-    }
-    if !is_file(wanted) {
-        let names: Vec<&str> = names.collect();
-        let expected = "a file, a replay token, a textbook moment, or a name from `faultlab present` or `faultlab lessons`";
-        return Err(CliError::from(name_lookup::unknown("talk", wanted, expected, &names)));
-    }
-    let talk = of_text(wanted, &read_text(wanted)?)?;
-    let path = std::path::absolute(wanted).unwrap_or_else(|_| PathBuf::from(wanted));
-    require_steps(path.display().to_string(), talk)
-}
-
-fn read_text(file: &str) -> Result<String> {
-    let bytes = files::read_bytes(Path::new(file), FILE_BYTES_MAX as u64)?;
-    Ok(decode(file, &bytes)?)
-}
-
-/// Makes a talk of a file of any kind that can be presented.
-fn of_text(file: &str, text: &str) -> Result<Talk> {
-    let talk = if is_lesson(text) {
-        from_replay_or_lesson::of_lesson(&read_lesson(file, text)?)
-    } else if is_incident(text) {
-        let incident = incidents::read(file, text)?;
-        require_incident_fit(file, incident, incident.seed)?;
-        talks::from_incident::build_talk(incident)
-    } else if let Some(talk) = of_saved_run(file, text)? {
-        talk
-    } else {
-        require_kind(file, text, "Talk")?;
-        read_talk(file, text)?
-    };
-    require_talk_fit(file, &talk)?;
-    Ok(talk)
-}
-
-/// Makes a talk of a replay file, or of a scenario that has a script.
-fn of_saved_run(name: &str, text: &str) -> Result<Option<Talk>> {
-    let is_run = ["script", "digest"].iter().any(|it| locate_field(text, it).is_some());
-    if !is_run || is_talk(text) {
-        return Ok(None);
-    }
-    Ok(Some(match RunSource::read(name, text)? {
-        RunSource::Replay(replay) => from_replay_or_lesson::of_run(&replay)?,
-        RunSource::Scenario(_, file) => {
-            let seed = script::saved_seed(text).unwrap_or(script::SEED);
-            require_fit(name, &file.scenario, seed, file.scenario.until)?;
-            talks::deck::of_script(file.scenario, seed)
-        }
-    }))
-}
-
-/// Fails if the talk has no steps, which happens when it was generated from a lesson without
-/// questions.
-fn require_steps(name: String, talk: Talk) -> Result<(String, Talk)> {
-    if talk.beats.is_empty() {
-        return Err(CliError::from(format!("{name} has no questions or actions to present")));
-    }
-    Ok((name, talk))
+/// A talk, with a name that [`load_talk`] accepts to load it again.
+pub struct NamedTalk {
+    pub name: String,
+    pub talk: Talk,
 }
 
 /// Presents a talk, does a dry run of it, or lists the built-in talks.
-pub fn run(args: &Args, own: Vec<PathBuf>, look: launch_tui::DisplayOptions) -> Result<ExitCode> {
+pub fn run(
+    args: &Args,
+    lesson_paths: Vec<PathBuf>,
+    display: launch_tui::DisplayOptions,
+) -> Result<ExitCode> {
     match &args.talk {
         Some(wanted) if args.check => check(wanted),
-        Some(wanted) => launch_tui::open(start(wanted)?, own, look.for_projector()),
+        Some(wanted) => launch_tui::open(start(wanted)?, lesson_paths, display.for_projector()),
         None => list(),
     }
 }
@@ -148,148 +86,215 @@ fn list() -> Result<ExitCode> {
 
 /// Opens a talk where it was interrupted, or at the start.
 fn start(wanted: &str) -> Result<Start> {
-    let (name, talk) = talk(wanted)?;
+    let NamedTalk { name, talk } = load_talk(wanted)?;
     // Discard any command left over from an earlier talk.
-    let _ = asked();
-    let mut show = Presenter::new(name, talk);
-    let is_recent = |kept: &SavedTalk| now().saturating_sub(kept.reached) < RESUME_WINDOW_SECS;
-    let was_interrupted =
-        |kept: &SavedTalk| kept.talk == show.name && !kept.is_over && is_recent(kept);
-    match kept().filter(was_interrupted) {
-        Some(kept) => show.resume(&kept),
-        None => state_path().iter().for_each(|path| files::remove(path)),
+    let _ = talk_state::take_command();
+
+    let mut presenter = Presenter::new(name, talk);
+    match talk_state::load() {
+        Some(saved) if can_resume(&saved, &presenter.name) => presenter.resume(&saved),
+        _ => talk_state::clear(),
     }
-    Ok(Start::Talk(Box::new(show)))
+    Ok(Start::Talk(Box::new(presenter)))
 }
 
-fn state_path() -> Option<PathBuf> {
-    files::data_folder().map(|folder| folder.join(STATE_FILE))
+fn can_resume(saved: &SavedTalk, name: &str) -> bool {
+    let seconds_since_last_step = talk_state::unix_seconds().saturating_sub(saved.reached);
+    saved.talk == name && !saved.is_over && seconds_since_last_step < RESUME_WINDOW_SECS
 }
 
-/// Reads the saved position of the last talk, if any.
-pub fn kept() -> Option<SavedTalk> {
-    let path = state_path()?;
-    match files::read_kept(&path, |text| read_ron(&path.display().to_string(), text)) {
-        Read::Read(kept) => Some(kept),
-        Read::Nothing | Read::Damaged(_) => None,
+/// Loads the talk that an argument names: a replay token, a file or a built-in name.
+pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
+    let loaded = if token::is_meant(wanted) {
+        let talk = from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?;
+        require_talk_fit("token", &talk)?;
+        NamedTalk { name: wanted.to_owned(), talk }
+    } else if is_file(wanted) {
+        let talk = talk_from_text(wanted, &read_text(wanted)?)?;
+        let path = std::path::absolute(wanted).unwrap_or_else(|_| PathBuf::from(wanted));
+        NamedTalk { name: path.display().to_string(), talk }
+    } else {
+        load_builtin_talk(wanted)?
+    };
+
+    // A talk that was generated from a lesson without questions has no steps.
+    if loaded.talk.beats.is_empty() {
+        return Err(format!("{} has no questions or actions to present", loaded.name).into());
+    }
+    Ok(loaded)
+}
+
+/// Loads a talk by a built-in name. An incident without a talk of its own gets a generated one.
+fn load_builtin_talk(wanted: &str) -> Result<NamedTalk> {
+    let incidents_without_talks = incidents::INCIDENTS
+        .iter()
+        .map(|(name, _)| *name)
+        .filter(|name| talks::find(name).is_none());
+    let names: Vec<&str> = talks::presentable().chain(incidents_without_talks).collect();
+    let Some(name) = name_lookup::find(wanted, names.iter().copied()) else {
+        let expected = "a file, a replay token, a textbook moment, or a name from \
+                        `faultlab present` or `faultlab lessons`";
+        return Err(CliError::from(name_lookup::unknown("talk", wanted, expected, &names)));
+    };
+
+    let talk = if let Some(talk) = talks::present(name) {
+        talk?
+    } else {
+        let incident = incidents::find(name).expect("the name is in one of the lists");
+        talks::from_incident::build_talk(incident)
+    };
+    Ok(NamedTalk { name: name.to_owned(), talk })
+}
+
+/// Converts the text of any kind of file that can be presented into a talk.
+fn talk_from_text(file: &str, text: &str) -> Result<Talk> {
+    let talk = if is_lesson(text) {
+        from_replay_or_lesson::of_lesson(&read_lesson(file, text)?)
+    } else if is_incident(text) {
+        let incident = incidents::read(file, text)?;
+        require_incident_fit(file, incident, incident.seed)?;
+        talks::from_incident::build_talk(incident)
+    } else if is_saved_run(text) {
+        talk_from_saved_run(file, text)?
+    } else {
+        require_kind(file, text, "Talk")?;
+        read_talk(file, text)?
+    };
+    require_talk_fit(file, &talk)?;
+    Ok(talk)
+}
+
+/// Returns whether a file is a scenario that has a script, or a replay, which has a digest.
+fn is_saved_run(text: &str) -> bool {
+    let has_field = |field| locate_field(text, field).is_some();
+    (has_field("script") || has_field("digest")) && !is_talk(text)
+}
+
+fn talk_from_saved_run(name: &str, text: &str) -> Result<Talk> {
+    match RunSource::read(name, text)? {
+        RunSource::Replay(replay) => Ok(from_replay_or_lesson::of_run(&replay)?),
+        RunSource::Scenario(_, file) => {
+            let seed = script::saved_seed(text).unwrap_or(script::SEED);
+            require_fit(name, &file.scenario, seed, file.scenario.until)?;
+            Ok(talks::deck::of_script(file.scenario, seed))
+        }
     }
 }
 
-/// Saves a talk's position.
-pub fn keep(kept: &SavedTalk) -> std::result::Result<(), String> {
-    // Without a data directory, skip saving. The talk still works, but `faultlab notes` cannot
-    // follow it.
-    let Some(path) = state_path() else { return Ok(()) };
-    let before = self::kept().filter(|before| before.talk == kept.talk && !before.is_over);
-    let now = now();
-    let began = before.map_or(now, |before| before.began);
-    let text = write_ron(&SavedTalk { began, reached: now, ..kept.clone() });
-    let text = text.expect("where a talk stands is plain data");
-    files::write(&path, &text).map_err(|error| error.to_string())
-}
+/// Does a dry run of a talk, and prints its outline and any problems.
+fn check(wanted: &str) -> Result<ExitCode> {
+    let NamedTalk { name, talk } = load_talk(wanted)?;
+    let (screens, surprises) = talk_rehearsal::rehearsal(&talk, REHEARSAL_SEED);
+    print_outline(&talk, &screens)?;
 
-/// Sends a command to the talk running in another window. Returns `false` if it cannot be sent yet,
-/// because the talk has not read the previous command.
-pub fn ask(what: &str) -> Result<bool> {
-    let Some(path) = command_path() else { return Ok(true) };
-    if path.exists() {
-        return Ok(false);
+    let errors = report_rehearsal(wanted, &surprises, REHEARSAL_SEED);
+    if errors.is_empty() {
+        let caveat = match surprises.len() {
+            0 => String::new(),
+            warnings => format!(", apart from {}", english::count(warnings, "warning")),
+        };
+        print(format_args!("\n{name}: no problems found{caveat}\n"))?;
+        return Ok(ExitCode::SUCCESS);
     }
-    files::write(&path, what.trim())?;
-    Ok(true)
+    for error in errors {
+        print(format_args!("\n{}", wrap_long_lines(&format!("{name}: {error}"), 2)))?;
+    }
+    Ok(ExitCode::from(NOT_AS_EXPECTED))
 }
 
-/// Reads and removes the pending command from the speaker notes window, if any.
-pub fn asked() -> Option<String> {
-    let path = command_path()?;
-    let asked = files::read_if_there(&path, COMMAND_BYTES_MAX).ok().flatten()?;
-    files::remove(&path);
-    Some(asked)
+/// Prints each step with its planned time, the run's status at its end, its question and its text.
+fn print_outline(talk: &Talk, screens: &[RehearsedScreen]) -> Result<()> {
+    let steps = english::count(talk.beats.len(), "step");
+    let length = minutes(talk.takes());
+    print(format_args!("{}{steps}, {length} minutes\n\n", paragraph(&talk.title)))?;
+
+    let indent = " ".repeat(8);
+    let mut start = Span::ZERO;
+    for (index, step) in talk.beats.iter().enumerate() {
+        // `Phase::Stands` is the pause at the end of a step.
+        let end_screen = screens
+            .iter()
+            .find(|screen| screen.stop.beat == index && screen.stop.phase == Phase::Stands);
+        let verdict = end_screen.map_or("", |screen| &screen.verdict);
+        print(format_args!("{:>6}  {verdict:<12}  {}\n", minutes(start), step.name))?;
+        if let Some(poll) = &step.asks {
+            print(wrap_hanging(&indent, &poll.question))?;
+        }
+        print(wrap_hanging(&indent, &step.says))?;
+        start = start + step.takes;
+    }
+    Ok(())
 }
 
-fn command_path() -> Option<PathBuf> {
-    files::data_folder().map(|folder| folder.join("talk-asked"))
-}
-
-/// Returns the Unix time in seconds.
-pub fn now() -> u64 {
-    UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs())
-}
-
-/// Formats a duration as minutes and seconds, such as `1:30`.
-pub fn minutes(span: Span) -> String {
-    let seconds = span.0 / 1_000_000;
-    format!("{}:{:02}", seconds / 60, seconds % 60)
-}
-
-/// Returns the errors of a rehearsal. Prints its warnings, and the lines of the file that do nothing.
-pub(super) fn errors(name: &str, surprises: &[Surprise], seed: u64) -> Vec<String> {
-    let mut errors = Vec::new();
-    if has_errors(surprises) && passes_with_former_scenarios(name, seed) {
+/// Prints the warnings and the idle lines of a rehearsal. Returns its errors, for the caller to
+/// print.
+pub(super) fn report_rehearsal(
+    name: &str,
+    surprises: &[RehearsalProblem],
+    seed: u64,
+) -> Vec<String> {
+    // If the talk fails only because a built-in scenario has changed, every error is a warning.
+    if has_errors(surprises) && accept_with_former_scenarios(name, seed) {
         for surprise in surprises {
             print_error(&format_args!("warning: {name}: {surprise}\n"));
         }
-        return errors;
+        return Vec::new();
     }
+
+    let mut errors = Vec::new();
     for surprise in surprises {
         match surprise {
-            Surprise::Warning(text) => print_error(&format_args!("warning: {name}: {text}\n")),
-            Surprise::Error(text) => errors.push(text.clone()),
-            Surprise::Idle(line) => match idle_lines::source_of(line, name) {
-                Some(text) if idle_lines::is_saved(&line.problem, &text) => {
-                    print_error(&line.problem.clone().warning(name, &text));
-                }
-                source => {
-                    source.inspect(|text| print_error(&line.problem.clone().report(name, text)));
+            RehearsalProblem::Warning(text) => {
+                print_error(&format_args!("warning: {name}: {text}\n"));
+            }
+            RehearsalProblem::Error(text) => errors.push(text.clone()),
+            RehearsalProblem::Idle(line) => {
+                let is_error = report_idle_line(name, line);
+                if is_error {
                     errors.push(surprise.to_string());
                 }
-            },
+            }
         }
     }
     errors
 }
 
-fn has_errors(surprises: &[Surprise]) -> bool {
-    surprises.iter().any(|it| !matches!(it, Surprise::Warning(_)))
+/// Shows where an idle line is in its file, if it has one. Returns whether the line is an error. It
+/// is only a warning if the lab wrote it when it saved a session.
+fn report_idle_line(name: &str, line: &IdleLine) -> bool {
+    let Some(text) = idle_lines::source_text(line, name) else { return true };
+    let problem = line.problem.clone();
+    if idle_lines::was_saved_by_lab(&problem, &text) {
+        print_error(&problem.warning(name, &text));
+        return false;
+    }
+    print_error(&problem.report(name, &text));
+    true
 }
 
-fn passes_with_former_scenarios(file: &str, seed: u64) -> bool {
-    let passes = |text: &str| {
-        of_text(file, text).is_ok_and(|talk| !has_errors(&talk_rehearsal::rehearsal(&talk, seed).1))
-    };
+fn has_errors(surprises: &[RehearsalProblem]) -> bool {
+    surprises.iter().any(|surprise| !matches!(surprise, RehearsalProblem::Warning(_)))
+}
+
+/// Returns whether a talk's file passes with the built-in scenarios of an earlier release, and
+/// warns if so.
+fn accept_with_former_scenarios(file: &str, seed: u64) -> bool {
     // A pipe cannot be read a second time.
-    Path::new(file).is_file()
-        && read_text(file).is_ok_and(|text| former_scenarios::rescue(file, &text, passes))
+    if !Path::new(file).is_file() {
+        return false;
+    }
+    let Ok(text) = read_text(file) else { return false };
+    former_scenarios::accept_with_warning(file, &text, |text| passes_rehearsal(file, text, seed))
 }
 
-/// Does a dry run of a talk, and prints its outline and any problems.
-fn check(wanted: &str) -> Result<ExitCode> {
-    let (name, talk) = talk(wanted)?;
-    let (shown, surprises) = talk_rehearsal::rehearsal(&talk, 1);
-    let (beats, takes) = (english::count(talk.beats.len(), "step"), minutes(talk.takes()));
-    print(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
-    let mut begins = Span::ZERO;
-    for (beat, k) in talk.beats.iter().zip(0..) {
-        let settled = shown.iter().find(|s| s.stop.beat == k && s.stop.phase == Phase::Stands);
-        let verdict = settled.map_or("", |shown| &shown.verdict);
-        let (at, asks) = (minutes(begins), beat.asks.as_ref().map(|asks| &asks.question));
-        print(format_args!("{at:>6}  {verdict:<12}  {}\n", beat.name))?;
-        for text in asks.into_iter().chain([&beat.says]) {
-            print(wrap_hanging(&" ".repeat(8), text))?;
-        }
-        begins = begins + beat.takes;
-    }
-    let problems = errors(wanted, &surprises, 1);
-    if problems.is_empty() {
-        let rest = match surprises.len() as u64 {
-            0 => String::new(),
-            warnings => format!(", apart from {}", english::count(warnings, "warning")),
-        };
-        print(format_args!("\n{name}: no problems found{rest}\n"))?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    for problem in problems {
-        print(format_args!("\n{}", wrap_long_lines(&format!("{name}: {problem}"), 2)))?;
-    }
-    Ok(ExitCode::from(NOT_AS_EXPECTED))
+fn passes_rehearsal(file: &str, text: &str, seed: u64) -> bool {
+    let Ok(talk) = talk_from_text(file, text) else { return false };
+    let (_, surprises) = talk_rehearsal::rehearsal(&talk, seed);
+    !has_errors(&surprises)
+}
+
+/// Formats a duration as minutes and seconds, such as `1:30`.
+pub fn minutes(span: Span) -> String {
+    let seconds = span.0 / Span::secs(1).0;
+    format!("{}:{:02}", seconds / 60, seconds % 60)
 }

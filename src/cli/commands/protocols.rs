@@ -1,21 +1,31 @@
 //! `faultlab protocols`: lists the protocols, or describes one.
+//!
+//! A description is built from the protocol's registry [`Entry`], its default settings and its
+//! scenarios in `faultlab matrix` (*cells*). `to_text` lists its sections in order, and `to_json`
+//! gives the same facts under their released key names.
+//!
+//! A *property* is a condition that is checked during a run, and a [`Kind`] describes one. A
+//! scenario's `expect` field says which properties must hold or break. A *script* directs a run
+//! line by line, and refers to messages and timers by name.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::output::tolerance_table;
 use crate::cli::{Result, print, print_json_line};
 use crate::english;
-use crate::experiments::matrix::cells;
+use crate::experiments::matrix::{Cell, cells};
 use crate::lab::parse::{name_lookup, source_map};
 use crate::lab::scenario::Expectation;
 use crate::lab::scenario::build_simulation::delivery_properties;
+use crate::lab::scenario::script::moments;
 use crate::lab::text::message_label;
-use crate::narration::lab_experiments::Tour;
+use crate::lab::write_ron;
+use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::oracles;
 use crate::oracles::display_names::Category;
 use crate::oracles::{Kind, OF_LOAD, OF_MONITORS, Severity, display_names};
@@ -40,11 +50,11 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let Some(name) = &args.name else { return list(args.json) };
     let entry = name_lookup::protocol(name)?;
-    let page = ProtocolDescription::of(entry)?;
+    let description = ProtocolDescription::of(entry)?;
     if args.json {
-        print_json_line(&page.to_json())?;
+        print_json_line(&description.to_json())?;
     } else {
-        print(page.to_text())?;
+        print(description.to_text())?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -55,11 +65,14 @@ fn list(as_json: bool) -> Result<ExitCode> {
         print_json_line(&json!({ "protocols": all }))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let rows = PROTOCOLS.iter().flat_map(|entry| {
-        let model = Tour::find(entry.name).map(|it| ("", it.failure_model()));
-        std::iter::once((entry.name, entry.title.to_owned())).chain(model)
-    });
-    let rows: Vec<_> = rows.collect();
+
+    let mut rows = Vec::new();
+    for entry in PROTOCOLS {
+        rows.push((entry.name, entry.title.to_owned()));
+        if let Some(tour) = ProtocolExperiments::find(entry.name) {
+            rows.push(("", tour.failure_model()));
+        }
+    }
     print(definitions(0, &rows))?;
     Ok(ExitCode::SUCCESS)
 }
@@ -78,127 +91,69 @@ fn summary_json(entry: &Entry) -> Value {
 /// The full description of one protocol.
 struct ProtocolDescription {
     entry: &'static Entry,
+    /// The protocol's default settings.
     settings: ProtocolSpec,
-    /// The protocol's entries in `faultlab matrix`: ID, failure class, scenario name and title.
-    matrix_cells: Vec<(String, String, String, String)>,
+    /// The protocol's scenarios in `faultlab matrix`.
+    matrix_cells: Vec<Cell>,
 }
 
 impl ProtocolDescription {
-    fn timers(&self) -> Vec<&str> {
-        self.settings.facts().timer_names.iter().map(|name| timer_title(name)).collect()
-    }
-
-    fn script_names(&self) -> String {
-        let moments = crate::lab::scenario::script::moments::of(self.entry.name)
-            .map(|(name, _)| name)
-            .collect();
-        let rows = [
-            ("messages", vec!["call", "answer"]),
-            ("timers", self.timers()),
-            ("rule switches", self.settings.facts().rules.to_vec()),
-            ("moments", moments),
-        ];
-        let rows = rows
-            .iter()
-            .filter(|(_, names)| !names.is_empty())
-            .map(|(label, names)| (*label, names.join(", ")));
-        format!("\nMore names for scripts\n{}", definitions(2, &rows.collect::<Vec<_>>()))
-    }
-
     fn of(entry: &'static Entry) -> Result<ProtocolDescription> {
-        let cells = cells()?.into_iter().filter(|cell| cell.protocol == entry.name);
-        let cells = cells.map(|cell| (cell.id, cell.class, cell.name, cell.scenario.title));
-        Ok(ProtocolDescription { entry, settings: (entry.make)(), matrix_cells: cells.collect() })
-    }
-
-    fn settings(&self) -> String {
-        crate::lab::write_ron(&self.settings).unwrap_or_default()
+        let matrix_cells =
+            cells()?.into_iter().filter(|cell| cell.protocol == entry.name).collect();
+        Ok(ProtocolDescription { entry, settings: (entry.make)(), matrix_cells })
     }
 
     fn to_json(&self) -> Value {
         let entry = self.entry;
-        let messages = entry.messages.iter().map(|kind| {
-            let nature = message_class_name(kind.nature);
-            json!({"name": kind.name, "glyph": kind.glyph, "nature": nature, "fields": kind.fields})
-        });
-        let judged = checked_properties(entry).map(|kind| {
-            let (property, says) = (kind.property, kind.says);
-            let (broken, needs) =
-                (Expectation::broken(kind.grade), required_field(entry, property));
-            json!({ "property": property, "broken": broken, "needs": needs, "says": says })
-        });
+        let further_settings = self.settings.further().iter();
         let lies = LIE_KINDS.iter().zip(entry.lies);
-        let lies = lies.map(|(name, says)| json!({ "says": name, "means": says }));
-        let cells = self.matrix_cells.iter().map(|(id, class, scenario, title)| {
-            json!({ "id": id, "class": class, "scenario": scenario, "title": title })
-        });
-        let mut page = summary_json(entry);
-        page["nodes"] = json!([entry.nodes.start(), entry.nodes.end()]);
-        page["settings"] = json!(self.settings());
-        let further = self.settings.further().iter();
-        let further = further.map(|(setting, says)| json!({ "setting": setting, "says": says }));
-        page["further_settings"] = Value::Array(further.collect());
-        page["messages"] = Value::Array(messages.collect());
-        page["judged"] = Value::Array(judged.collect());
-        page["timers"] = json!(self.timers());
-        page["rules"] = json!(self.settings.facts().rules);
-        page["lies"] = Value::Array(lies.collect());
-        page["cells"] = Value::Array(cells.collect());
-        page["tolerance"] = json!(tolerance_table::cells(Some(entry.name)));
-        page
+
+        let mut object = summary_json(entry);
+        object["nodes"] = json!([entry.nodes.start(), entry.nodes.end()]);
+        object["settings"] = json!(self.settings_ron());
+        object["further_settings"] = further_settings
+            .map(|(setting, description)| json!({ "setting": setting, "says": description }))
+            .collect();
+        object["messages"] = entry.messages.iter().map(|kind| message_json(kind)).collect();
+        object["judged"] =
+            checked_properties(entry).map(|kind| property_json(entry, kind)).collect();
+        object["timers"] = json!(self.timers());
+        object["rules"] = json!(self.settings.facts().rules);
+        object["lies"] =
+            lies.map(|(name, meaning)| json!({ "says": name, "means": meaning })).collect();
+        object["cells"] = self.matrix_cells.iter().map(cell_json).collect();
+        object["tolerance"] = json!(tolerance_table::cells(Some(entry.name)));
+        object
     }
 
     fn to_text(&self) -> String {
+        let sections = [
+            self.overview(),
+            tolerance_table::summary(self.entry.name),
+            self.properties(),
+            self.messages(),
+            self.script_names(),
+            self.byzantine_behaviours(),
+            self.scenarios(),
+            self.default_settings(),
+        ];
+        sections.concat()
+    }
+
+    fn overview(&self) -> String {
         let entry = self.entry;
-        let mut text = wrap_hanging(&format!("{}: ", entry.display_name()), entry.title);
-        let _ = writeln!(text, "\n{}", paragraph(entry.how_it_works()));
+        let title = wrap_hanging(&format!("{}: ", entry.display_name()), entry.title);
         let nodes = format!("{} to {}", entry.nodes.start(), entry.nodes.end());
-        let names: Vec<&str> =
-            std::iter::once(entry.name).chain(entry.also.iter().copied()).collect();
-        text += &definitions(
-            0,
-            &[
-                ("built for", entry.bears),
-                ("fails under", entry.breaks),
-                ("nodes", &nodes),
-                ("names", &names.join(", ")),
-                ("source", entry.source),
-            ],
-        );
-        text += &tolerance_table::summary(entry.name);
-        text += &self.properties();
-        let messages = entry.messages.iter().map(|kind| {
-            let (class, fields) = (message_class_name(kind.nature), kind.fields.join(", "));
-            (message_title(kind), format!("{class:7}  `{}({fields})`", kind.name))
-        });
-        let messages = definitions(2, &messages.collect::<Vec<_>>());
-        let _ = write!(
-            text,
-            "\nMessages, with their names and fields in traces and scripts\n{messages}"
-        );
-        text += &self.script_names();
-        let lies: Vec<_> = ["Opposite", "Value", "Denial"].into_iter().zip(entry.lies).collect();
-        let _ =
-            write!(text, "\nByzantine behaviours, for `Lie(kind: …)`\n{}", definitions(2, &lies));
-        if !self.matrix_cells.is_empty() {
-            let rows: Vec<_> =
-                self.matrix_cells.iter().map(|(_, _, name, title)| (name, title)).collect();
-            let command = format!("faultlab matrix --protocol {}", entry.name);
-            let _ = write!(text, "\nScenarios (`{command}` runs them)\n{}", definitions(2, &rows));
-        }
-        let (heading, defaults) = match self.settings {
-            ProtocolSpec::Mesh(_) => {
-                ("Default settings of a service that calls `db`", service_defaults())
-            }
-            _ => ("Default settings", self.settings()),
-        };
-        let _ = write!(text, "\n{heading}\n{}", wrap_long_lines(&defaults, 4));
-        let further = self.settings.further();
-        if !further.is_empty() {
-            let _ =
-                write!(text, "\nFurther settings and their defaults\n{}", definitions(2, further));
-        }
-        text
+        let names = std::iter::once(&entry.name).chain(entry.also).join(", ");
+        let facts = [
+            ("built for", entry.bears),
+            ("fails under", entry.breaks),
+            ("nodes", &nodes),
+            ("names", &names),
+            ("source", entry.source),
+        ];
+        format!("{title}\n{}\n{}", paragraph(entry.how_it_works()), definitions(0, &facts))
     }
 
     /// Lists the properties checked for this protocol by category, with the outcomes that a
@@ -213,30 +168,130 @@ impl ProtocolDescription {
                 "Internal errors, each with the condition it breaks (`expect` as Seen or NotSeen)",
             ),
         ] {
-            let kinds = checked_properties(self.entry)
-                .map(|kind| (kind, display_names::for_property(kind.property)));
-            let rows =
-                kinds.filter(|(_, names)| names.category() == category).map(|(kind, names)| {
-                    let needs = required_field(self.entry, kind.property)
-                        .filter(|_| !self.entry.judged.contains(&kind.property))
-                        .map(|field| format!(" Needs `{field}`."));
-                    let (name, says) = match (category, kind.grade) {
-                        (_, Severity::Deviation) => (names.violation, kind.says.to_owned()),
-                        (Category::Liveness, grade) => (
-                            names.guarantee,
-                            format!("{} Otherwise {}.", kind.says, Expectation::broken(grade)),
-                        ),
-                        _ => (names.guarantee, kind.says.to_owned()),
-                    };
-                    (name, says + &needs.unwrap_or_default())
-                });
-            let rows: Vec<_> = rows.collect();
+            let rows = checked_properties(self.entry)
+                .filter(|kind| display_names::for_property(kind.property).category() == category)
+                .map(|kind| (property_title(kind), self.describe_property(kind, category)))
+                .collect_vec();
             if !rows.is_empty() {
                 let _ = write!(text, "\n{heading}\n{}", definitions(2, &rows));
             }
         }
         text
     }
+
+    /// Describes a property. Adds how `expect` spells the failure of a liveness property, and the
+    /// scenario field without which the property is not checked, if there is one.
+    fn describe_property(&self, kind: &Kind, category: Category) -> String {
+        let mut text = kind.says.to_owned();
+        if category == Category::Liveness && kind.grade != Severity::Deviation {
+            let _ = write!(text, " Otherwise {}.", Expectation::broken(kind.grade));
+        }
+        let is_always_checked = self.entry.judged.contains(&kind.property);
+        if !is_always_checked && let Some(field) = required_field(self.entry, kind.property) {
+            let _ = write!(text, " Needs `{field}`.");
+        }
+        text
+    }
+
+    fn messages(&self) -> String {
+        let rows = self.entry.messages.iter().map(|kind| {
+            let class = message_class_name(kind.nature);
+            let fields = kind.fields.join(", ");
+            (message_title(kind), format!("{class:7}  `{}({fields})`", kind.name))
+        });
+        let table = definitions(2, &rows.collect_vec());
+        format!("\nMessages, with their names and fields in traces and scripts\n{table}")
+    }
+
+    /// Lists the other names that a script for this protocol can use:
+    ///
+    /// - `call` and `answer`, which are message names in every protocol;
+    /// - its timers;
+    /// - its rule switches, each of which turns off one rule of the protocol;
+    /// - its moments, the built-in scripts that each show one point of a paper.
+    fn script_names(&self) -> String {
+        let groups = [
+            ("messages", vec!["call", "answer"]),
+            ("timers", self.timers()),
+            ("rule switches", self.settings.facts().rules.to_vec()),
+            ("moments", moments::of(self.entry.name).map(|(name, _)| name).collect()),
+        ];
+        let rows = groups
+            .iter()
+            .filter(|(_, names)| !names.is_empty())
+            .map(|(label, names)| (*label, names.join(", ")));
+        format!("\nMore names for scripts\n{}", definitions(2, &rows.collect_vec()))
+    }
+
+    fn byzantine_behaviours(&self) -> String {
+        let rows = ["Opposite", "Value", "Denial"].into_iter().zip(self.entry.lies).collect_vec();
+        format!("\nByzantine behaviours, for `Lie(kind: …)`\n{}", definitions(2, &rows))
+    }
+
+    fn scenarios(&self) -> String {
+        if self.matrix_cells.is_empty() {
+            return String::new();
+        }
+        let rows = self.matrix_cells.iter().map(|cell| (&cell.name, &cell.scenario.title));
+        let command = format!("faultlab matrix --protocol {}", self.entry.name);
+        format!("\nScenarios (`{command}` runs them)\n{}", definitions(2, &rows.collect_vec()))
+    }
+
+    /// Lists the default settings, and then the optional ones. For a service graph (`Mesh`), it
+    /// shows the defaults of one sample service instead of the whole graph.
+    fn default_settings(&self) -> String {
+        let (heading, defaults) = match self.settings {
+            ProtocolSpec::Mesh(_) => {
+                ("Default settings of a service that calls `db`", service_defaults())
+            }
+            _ => ("Default settings", self.settings_ron()),
+        };
+        let mut text = format!("\n{heading}\n{}", wrap_long_lines(&defaults, 4));
+
+        let further = self.settings.further();
+        if !further.is_empty() {
+            text += "\nFurther settings and their defaults\n";
+            text += &definitions(2, further);
+        }
+        text
+    }
+
+    fn settings_ron(&self) -> String {
+        write_ron(&self.settings).unwrap_or_default()
+    }
+
+    fn timers(&self) -> Vec<&str> {
+        self.settings.facts().timer_names.iter().map(|name| timer_title(name)).collect()
+    }
+}
+
+fn message_json(kind: &MessageKind) -> Value {
+    let class = message_class_name(kind.nature);
+    json!({"name": kind.name, "glyph": kind.glyph, "nature": class, "fields": kind.fields})
+}
+
+fn property_json(entry: &Entry, kind: &Kind) -> Value {
+    json!({
+        "property": kind.property,
+        "broken": Expectation::broken(kind.grade),
+        "needs": required_field(entry, kind.property),
+        "says": kind.says,
+    })
+}
+
+fn cell_json(cell: &Cell) -> Value {
+    json!({
+        "id": cell.id,
+        "class": cell.class,
+        "scenario": cell.name,
+        "title": cell.scenario.title,
+    })
+}
+
+/// Names a tolerated error after the error itself, and any other property after its guarantee.
+fn property_title(kind: &Kind) -> &'static str {
+    let names = display_names::for_property(kind.property);
+    if kind.grade == Severity::Deviation { names.violation } else { names.guarantee }
 }
 
 /// The released JSON names of each `LieKind`, in the order of `Entry::lies`.
@@ -246,29 +301,44 @@ const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
     let settings = (entry.make)();
     let can_have_queue = matches!(settings, ProtocolSpec::Mesh(_));
-    let properties = entry.judged.iter().chain(OF_LOAD).chain(&OF_MONITORS).copied();
-    let properties = properties.chain(delivery_properties(&settings, can_have_queue));
-    let mut seen = BTreeSet::new();
-    properties.filter_map(oracles::find).filter(move |kind| seen.insert(kind.property))
+    // Start with the protocol's own properties. Add those of overload, of monitors and of message
+    // delivery, and then drop duplicates.
+    let mut properties: Vec<&str> = entry.judged.to_vec();
+    properties.extend(OF_LOAD);
+    properties.extend(&OF_MONITORS);
+    properties.extend(delivery_properties(&settings, can_have_queue));
+
+    let mut kinds: Vec<&'static Kind> = Vec::new();
+    for kind in properties.into_iter().filter_map(oracles::find) {
+        if !kinds.iter().any(|listed| listed.property == kind.property) {
+            kinds.push(kind);
+        }
+    }
+    kinds.into_iter()
 }
 
 /// Returns the field that a scenario of this protocol must have for a property to be checked.
 fn required_field(entry: &Entry, property: &str) -> Option<&'static str> {
-    let is_checked =
+    let is_checked_if =
         |has_queue| delivery_properties(&(entry.make)(), has_queue).contains(&property);
-    let needs_queue = is_checked(true) && !is_checked(false);
+    let checked_with_queue = is_checked_if(true);
+    let checked_without_queue = is_checked_if(false);
+    let needs_queue = checked_with_queue && !checked_without_queue;
     oracles::needs(property).or(needs_queue.then_some("message_queue"))
 }
 
-/// Writes a default service with one default dependency, under the manual's field names.
+/// Writes a default service with one default dependency, as RON. Some fields are still serialised
+/// under their former names, so those are replaced by the names that the manual uses.
 fn service_defaults() -> String {
     let needs = Named(vec![("db".to_owned(), NeedSpec::default())]);
-    let former =
-        crate::lab::write_ron(&PartSpec { needs, ..PartSpec::default() }).unwrap_or_default();
-    let mut text = former.clone();
-    for token in source_map::tokens(&former).collect::<Vec<_>>().into_iter().rev() {
-        // Of the two fields that were called `asks`, only the last has a default that is written.
-        if let Some(name) = renamed_fields::current_names(&former[token.range.clone()]).last() {
+    let serialised = write_ron(&PartSpec { needs, ..PartSpec::default() }).unwrap_or_default();
+
+    let mut text = serialised.clone();
+    // Go backwards, so that a replacement does not shift the tokens that are still to come.
+    for token in source_map::tokens(&serialised).collect_vec().into_iter().rev() {
+        // Two fields were called `asks`: a service's `mix` and a health check's `depends_on`. Only
+        // the second appears in the defaults, so take the last of the current names.
+        if let Some(name) = renamed_fields::current_names(&serialised[token.range.clone()]).last() {
             text.replace_range(token.range, name);
         }
     }
@@ -278,9 +348,12 @@ fn service_defaults() -> String {
 /// Returns the label that the UI shows for a message type. Falls back to the type's name if the
 /// label depends on the message's contents, as `vote granted` does.
 fn message_title(kind: &'static MessageKind) -> String {
-    let [one, other] =
-        [0, 1].map(|value| message_label::word(&MessageSummary::new(kind, [value; 4]), None));
-    english::capitalised(if one == other { &one } else { kind.name })
+    // Label two sample messages, one with every field 0 and one with every field 1, and compare.
+    let label_with_fields =
+        |value| message_label::word(&MessageSummary::new(kind, [value; 4]), None);
+    let label = label_with_fields(0);
+    let is_constant = label == label_with_fields(1);
+    english::capitalised(if is_constant { &label } else { kind.name })
 }
 
 const fn message_class_name(class: MessageClass) -> &'static str {

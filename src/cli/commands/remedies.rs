@@ -1,4 +1,12 @@
 //! `faultlab effects`: the measured effect of each mechanism on each failure class.
+//!
+//! Each failure class is injected with every mechanism turned on and off. The command's older name
+//! is `faultlab remedies`.
+//!
+//! A *mechanism* is a fault-tolerance feature that a setting, its *switch*, turns on. The report
+//! has a block for each failure class, with a row for each mechanism that made a difference. The
+//! four columns count unsafe runs, stalled runs, failed requests and slow requests, each as
+//! `without → with` the mechanism. A second table gives each mechanism's cost without faults.
 
 use std::fmt::Write;
 use std::process::ExitCode;
@@ -6,7 +14,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{paragraph, wrap_hanging};
-use crate::cli::{Result, print, print_json_line, resolve_run_argument};
+use crate::cli::{Result, core_count, print, print_json_line, resolve_run_argument};
 use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::mechanism_effects::{
@@ -39,43 +47,51 @@ pub struct Args {
 /// Runs the protocol with and without each mechanism, and prints the comparison.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let protocol = name_lookup::protocol(&args.protocol)?;
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let runs = Runs::new(protocol, Trials { count: args.seeds, seed: args.seed, threads })?;
-    let played = runs.run_all();
-    let results = Results { mechanism_rows: runs.lines(&played), runs, played };
+    let runs =
+        Runs::new(protocol, Trials { count: args.seeds, seed: args.seed, threads: core_count() })?;
+    let outcomes = runs.run_all();
+    let results = Results { mechanism_rows: runs.lines(&outcomes), runs, outcomes };
+
     if args.json {
-        let (seed, seeds) = (args.seed, args.seeds);
         print_json_line(&json!({
-            "protocol": protocol.name, "seed": seed, "seeds": seeds, "mechanisms": results.json(),
+            "protocol": protocol.name,
+            "seed": args.seed,
+            "seeds": args.seeds,
+            "mechanisms": results.json(),
         }))?;
     } else {
-        let (name, seeds) = (protocol.display_name(), english::count(args.seeds, "seed"));
+        let name = protocol.display_name();
+        let seeds = english::count(args.seeds, "seed");
         let title = format!("Effect of each mechanism on {name}, {seeds} per failure class\n");
         print(title + &results.text())?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
+/// The measurements. A `mechanism` is an index into `mechanism_rows`, and a `class` into `FAULTS`.
 struct Results {
+    /// The plan of the runs: every combination of seed, failure class and toggled mechanism.
     runs: Runs,
-    played: Vec<Played>,
+    /// The results of those runs.
+    outcomes: Vec<Played>,
     mechanism_rows: Vec<MechanismRow>,
 }
 
 impl Results {
     fn compare(&self, mechanism: usize, class: usize) -> Comparison {
-        self.runs.compare(&self.played, mechanism, class)
+        self.runs.compare(&self.outcomes, mechanism, class)
     }
 
+    /// Serialises the mechanism rows, and adds a `comparison` to the cell of each failure class.
     fn json(&self) -> Value {
-        let mut lines = json!(self.mechanism_rows);
+        let mut rows = json!(self.mechanism_rows);
         for mechanism in 0..self.mechanism_rows.len() {
             for class in 0..FAULTS.len() {
-                lines[mechanism]["cells"][class]["comparison"] =
+                rows[mechanism]["cells"][class]["comparison"] =
                     json!(self.compare(mechanism, class));
             }
         }
-        lines
+        rows
     }
 
     fn text(&self) -> String {
@@ -85,12 +101,9 @@ impl Results {
                  would have helped in a given scenario.",
             );
         }
-        let width = self
-            .mechanism_rows
-            .iter()
-            .map(|line| setting_title(line.switch).len())
-            .max()
-            .unwrap_or(0);
+
+        let titles = self.mechanism_rows.iter().map(|row| setting_title(row.switch));
+        let width = titles.map(|title| title.len()).max().unwrap_or(0);
         let mut text = paragraph(
             "Counts are totals over all seeds, without → with the mechanism. They are shown only \
              if several seeds agree; ? means that too few did, and · means no difference. A run is \
@@ -98,58 +111,62 @@ impl Results {
              property such as progress.",
         );
         let _ = writeln!(text, "\n{CATALOGUE_CAPTION}\n");
-        text += &row("", width, Metric::ALL.map(|metric| metric.title().to_owned()));
+        text += &format_row("", width, Metric::ALL.map(|metric| metric.title().to_owned()));
         for class in table_order() {
             text += &self.class_rows(class, width);
         }
-        let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");
-        for (index, line) in self.mechanism_rows.iter().enumerate() {
-            let MechanismRow { events_percent, time_percent, .. } = line;
-            let mechanism = setting_title(line.switch);
-            let cost = if self.runs.is_overhead_known(&self.played, index) {
-                format!("{events_percent:>+5}%  {time_percent:>+11}%")
-            } else {
-                "not tested (applies only to the overload runs)".to_owned()
-            };
-            let _ = writeln!(text, "  {mechanism:width$}  {cost}");
-        }
+        text += &self.cost_table(width);
         text + "\n`faultlab mechanisms NAME` describes a mechanism. --json has all counts.\n"
     }
 
     /// Formats the table rows for one failure class, listing the mechanisms that made a difference.
     fn class_rows(&self, class: usize, width: usize) -> String {
-        let variants = self.runs.variants(&self.played, class);
+        let variants = self.runs.variants(&self.outcomes, class);
         let variants: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
         let title = FAULTS[class].title();
         if variants.is_empty() {
             return format!("{title}: not tested\n");
         }
+        // Head the block with the class and its tested variants, unless that only repeats the
+        // title.
         let mut text = match variants[..] {
             [only] if only == title => format!("{title}\n"),
             _ => wrap_hanging(&format!("{title} "), &format!("({})", variants.join("; "))),
         };
-        let compared: Vec<Comparison> = (0..self.mechanism_rows.len())
+
+        let comparisons: Vec<Comparison> = (0..self.mechanism_rows.len())
             .map(|mechanism| self.compare(mechanism, class))
             .collect();
-        for (line, comparison) in self.mechanism_rows.iter().zip(&compared) {
+        for (row, comparison) in self.mechanism_rows.iter().zip(&comparisons) {
             if comparison.main_difference().is_some() {
-                text += &row(
-                    &setting_title(line.switch),
-                    width,
-                    comparison.differences.each_ref().map(cell),
-                );
+                let cells = comparison.differences.each_ref().map(format_difference);
+                text += &format_row(&setting_title(row.switch), width, cells);
             }
         }
-        if compared.iter().all(Comparison::is_harmless) {
+        if comparisons.iter().all(Comparison::is_harmless) {
             text.push_str("  no failures, with or without any mechanism\n");
-        } else if compared.iter().all(|comparison| comparison.main_difference().is_none()) {
+        } else if comparisons.iter().all(|comparison| comparison.main_difference().is_none()) {
             text.push_str("  no mechanism made a consistent difference\n");
+        }
+        text
+    }
+
+    /// Formats the overhead of each mechanism in a run without faults.
+    fn cost_table(&self, width: usize) -> String {
+        let mut text = format!("\nCost without faults\n  {:width$}  events  mean latency\n", "");
+        for (mechanism, row) in self.mechanism_rows.iter().enumerate() {
+            let cost = if self.runs.is_overhead_known(&self.outcomes, mechanism) {
+                format!("{:>+5}%  {:>+11}%", row.events_percent, row.time_percent)
+            } else {
+                "not tested (applies only to the overload runs)".to_owned()
+            };
+            let _ = writeln!(text, "  {:width$}  {cost}", setting_title(row.switch));
         }
         text
     }
 }
 
-fn row(name: &str, width: usize, cells: [String; 4]) -> String {
+fn format_row(name: &str, width: usize, cells: [String; 4]) -> String {
     let [unsafe_runs, stalled, failed, slow] = cells;
     format!(
         "  {name:width$}  {unsafe_runs:>11}  {stalled:>12} \
@@ -157,14 +174,12 @@ fn row(name: &str, width: usize, cells: [String; 4]) -> String {
     )
 }
 
-fn cell(difference: &Difference) -> String {
+fn format_difference(difference: &Difference) -> String {
     match difference.trend {
         Trend::Better | Trend::Worse => {
-            format!(
-                "{} → {}",
-                english::thousands(difference.without),
-                english::thousands(difference.with)
-            )
+            let without = english::thousands(difference.without);
+            let with = english::thousands(difference.with);
+            format!("{without} → {with}")
         }
         Trend::Inconclusive => "?".to_owned(),
         Trend::Same => "·".to_owned(),

@@ -1,22 +1,33 @@
 //! `faultlab render`: writes a run or a talk as a still, an animation or a recording.
 //!
-//! The output is deterministic.
+//! The run or talk is played on the real screens without a terminal, and each frame goes to a
+//! [`Recording`]. A *still* is a single frame, which `--at` selects. The output is deterministic.
+//!
+//! A *talk* is a series of slides, and is addressed by step numbers. A *run* is addressed by
+//! simulated time. `Args::is_talk` decides which of the two the argument is, and `record_talk` or
+//! `record_run` then produces the frames. The *picture* is the diagram on the screen, without the
+//! text and key hints around it.
 
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::{present, run};
+use super::present::{self, NamedTalk};
+use super::run;
+use crate::causes::Chain;
 use crate::causes::attribution::Attribution;
 use crate::cli::files;
-use crate::cli::resolve_run_argument::Position;
+use crate::cli::resolve_run_argument::{Position, Resolved};
 use crate::cli::{CliError, Result, explain_run, idle_lines, print_error, resolve_run_argument};
+use crate::incidents::Incident;
 use crate::lab::run_source::{is_lesson, is_talk};
 use crate::lab::{Names, RunSource, Seek, Session};
+use crate::oracles::client_harm::Period;
 use crate::sim::Instant;
-use crate::talks::{self, TalkPosition};
+use crate::talks::{self, Talk, TalkPosition};
 use crate::tui::State;
 use crate::tui::app::recording::{Camera, Sink, trimmed};
 use crate::tui::export::animation::Animation;
@@ -35,7 +46,7 @@ use crate::tui::widgets::theme::{THEMES, Theme};
 
 /// Maximum size of the rendered frame in columns and rows, larger than any real screen.
 const SIZE_MAX: (u16, u16) = (500, 300);
-/// How long a recording shows a still.
+/// How long a recording shows a still, in microseconds.
 const STILL_US: u64 = 3_000_000;
 /// A still is drawn without cause analysis if that would simulate more events than this.
 const EXPLANATION_EVENTS_MAX: u64 = 60_000_000;
@@ -89,64 +100,171 @@ pub struct Args {
     cast: Option<PathBuf>,
 }
 
-/// Refuses a file name that promises another format. Any other name will do, such as that of a
-/// temporary file.
-fn require_extension(path: &Path, own: &str) -> Result<()> {
-    let Some(found) =
-        path.extension().map(|it| it.to_string_lossy().to_lowercase()).filter(|it| it != own)
-    else {
+/// Records the frames, and writes them to the files.
+pub fn run(args: &Args) -> Result<ExitCode> {
+    let theme = find_theme(&args.theme)?;
+    if let Some(path) = &args.svg {
+        require_extension(path, "svg")?;
+    }
+    if let Some(path) = &args.cast {
+        require_extension(path, "cast")?;
+    }
+
+    let mut recording = Recording::new(args, &theme);
+    let mut sink = |frame: &Buffer, micros: u64| recording.add(frame, micros);
+    if args.is_talk() {
+        record_talk(args, &mut sink)?;
+    } else {
+        record_run(args, &theme, &mut sink)?;
+    }
+    recording.write_files(&theme)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn find_theme(name: &str) -> Result<Theme> {
+    Theme::named(name).ok_or_else(|| {
+        let names: Vec<&str> = THEMES.iter().map(|(name, _)| *name).collect();
+        CliError::from(format!("--theme: found `{name}`, expected one of {}", names.join(", ")))
+    })
+}
+
+/// Refuses a file name with the extension of another image or video format. Any other name will do,
+/// such as that of a temporary file.
+fn require_extension(path: &Path, expected: &str) -> Result<()> {
+    let found = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
+    if found == expected {
         return Ok(());
-    };
-    let way = match &*found {
-        "svg" | "cast" => format!("use --{found} for that"),
+    }
+    let Some(advice) = conversion_advice(&found) else { return Ok(()) };
+    let file = path.display();
+    Err(format!("--{expected}: `{file}` ends in .{found}; expected .{expected}\nhelp: {advice}")
+        .into())
+}
+
+/// Says how to get a file with this extension, if it is that of an image or video format.
+fn conversion_advice(extension: &str) -> Option<String> {
+    Some(match extension {
+        "svg" | "cast" => format!("use --{extension} for that"),
         "gif" => {
             "write a recording with --cast run.cast, and convert it with `agg run.cast run.gif`"
                 .to_owned()
         }
         "mp4" | "webm" | "mov" => format!(
-            "write a recording with --cast run.cast, and convert it with `agg run.cast run.gif` and `ffmpeg -i run.gif run.{found}`"
+            "write a recording with --cast run.cast, and convert it with `agg run.cast run.gif` \
+             and `ffmpeg -i run.gif run.{extension}`"
         ),
         "png" | "pdf" => format!(
-            "write a still with --at and --svg run.svg, and convert it with `rsvg-convert -f {found} run.svg -o run.{found}`"
+            "write a still with --at and --svg run.svg, and convert it with \
+             `rsvg-convert -f {extension} run.svg -o run.{extension}`"
         ),
         "jpg" | "jpeg" | "webp" | "avif" | "heic" | "apng" | "bmp" | "tif" | "tiff" | "ico"
         | "eps" | "ps" | "mkv" | "avi" | "m4v" | "mpg" | "mpeg" => {
             "convert a still with `rsvg-convert`, or a recording with `agg`".to_owned()
         }
-        _ => return Ok(()),
-    };
-    Err(format!("--{own}: `{}` ends in .{found}; expected .{own}\nhelp: {way}", path.display())
-        .into())
+        _ => return None,
+    })
+}
+
+/// The frames so far, in each format that the arguments request.
+struct Recording<'a> {
+    args: &'a Args,
+    svg_palette: ExportPalette,
+    /// The last frame, if the SVG file is a still.
+    still: Option<Buffer>,
+    animation: Animation,
+    cast: Asciicast,
+    /// The number of rows of the output. With `--picture-only`, it grows to fit the tallest frame.
+    height: u16,
+}
+
+impl<'a> Recording<'a> {
+    fn new(args: &'a Args, theme: &Theme) -> Recording<'a> {
+        let (_, screen_height) = args.size;
+        let is_still = args.at.is_some();
+        Recording {
+            args,
+            // A still uses the plain light or dark palette. An animation also takes the theme's own
+            // text and background colours.
+            svg_palette: if is_still {
+                ExportPalette::under(theme)
+            } else {
+                ExportPalette::of(theme)
+            },
+            still: None,
+            animation: Animation::default(),
+            cast: Asciicast::default(),
+            height: if args.picture_only { 1 } else { screen_height },
+        }
+    }
+
+    /// Adds a frame that is shown for `micros` microseconds.
+    fn add(&mut self, frame: &Buffer, micros: u64) {
+        let args = self.args;
+        let (width, _) = args.size;
+        // Grow the output to include the frame's last row that is not blank. Cells are in row
+        // order.
+        let last_used_cell =
+            frame.content.iter().rposition(|cell| cell.symbol() != " ").unwrap_or(0);
+        let used_rows = (last_used_cell / usize::from(width)) as u16 + 1;
+        self.height = self.height.max(used_rows);
+
+        if args.svg.is_some() {
+            if args.at.is_some() {
+                self.still = Some(if args.picture_only { trimmed(frame) } else { frame.clone() });
+            } else {
+                self.animation.add(frame, &self.svg_palette, micros);
+            }
+        }
+        if args.cast.is_some() {
+            self.cast.add(frame, micros);
+        }
+    }
+
+    fn write_files(self, theme: &Theme) -> Result<()> {
+        let (width, _) = self.args.size;
+        let size = (width, self.height);
+        if let Some(path) = &self.args.svg {
+            let text = match &self.still {
+                Some(still) => svg(still, &self.svg_palette),
+                None => self.animation.finish(size, &self.svg_palette),
+            };
+            files::write_out(path, &text)?;
+        }
+        if let Some(path) = &self.args.cast {
+            files::write_out(path, &self.cast.finish(size, &ExportPalette::of(theme)))?;
+        }
+        Ok(())
+    }
 }
 
 impl Args {
+    /// Returns whether to present the argument as slides. The first rule that applies decides:
+    ///
+    /// 1. An argument that is not a run is slides if it names a talk or a lesson.
+    /// 2. A still at a time, such as `--at 5s`, is not slides.
+    /// 3. A run with a script is slides.
+    /// 4. A run that can also be loaded as a talk is slides if its positions are step numbers.
+    fn is_talk(&self) -> bool {
+        let Ok(source) = resolve_run_argument::read_source(&self.what) else {
+            return names_talk_or_lesson(&self.what);
+        };
+        let has_time = self.positions().any(|position| matches!(position, Position::Time(_)));
+        if has_time && self.at.is_some() {
+            return false;
+        }
+        let has_only_steps = !has_time && self.positions().next().is_some();
+        has_script(&source) || (has_only_steps && present::load_talk(&self.what).is_ok())
+    }
+
     fn positions(&self) -> impl Iterator<Item = &Position> {
         [&self.at, &self.from, &self.to].into_iter().flatten()
     }
 
-    /// Returns whether to present the argument as slides. A name that is both a talk and a run is the
-    /// talk only with a step number.
-    fn is_talk(&self) -> bool {
-        let has_time = self.positions().any(|it| matches!(it, Position::Time(_)));
-        match resolve_run_argument::given(&self.what) {
-            Ok(_) if has_time && self.at.is_some() => false,
-            Ok(RunSource::Scenario(_, file)) if file.scenario.script().next().is_some() => true,
-            Ok(RunSource::Replay(replay))
-                if replay.acts.iter().any(|it| it.1.sentence().is_some()) =>
-            {
-                true
-            }
-            Ok(_) => {
-                !has_time && self.positions().next().is_some() && present::talk(&self.what).is_ok()
-            }
-            Err(_) => {
-                talks::presentable().any(|it| it == self.what)
-                    || resolve_run_argument::scenario_text(&self.what)
-                        .is_some_and(|it| is_talk(&it) || is_lesson(&it))
-            }
-        }
+    fn picture(&self) -> Picture {
+        if self.space_time { Picture::SpaceTime(None) } else { Picture::Cluster }
     }
 
+    /// Creates the state of the UI, with the requested theme and size.
     fn open(&self, start: Start) -> State {
         let options = Options { theme: self.theme.clone(), ..Options::default() };
         let mut state = State::new(start, options).expect("no keymap is given that could be wrong");
@@ -159,174 +277,208 @@ impl Args {
     }
 }
 
+fn names_talk_or_lesson(argument: &str) -> bool {
+    talks::presentable().any(|name| name == argument)
+        || resolve_run_argument::scenario_text(argument)
+            .is_some_and(|text| is_talk(&text) || is_lesson(&text))
+}
+
+/// Returns whether a scenario has a script, or the user entered script lines in a replay.
+fn has_script(source: &RunSource) -> bool {
+    match source {
+        RunSource::Scenario(_, file) => file.scenario.script().next().is_some(),
+        RunSource::Replay(replay) => {
+            replay.acts.iter().any(|(_, command)| command.sentence().is_some())
+        }
+    }
+}
+
 fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     if args.seed.is_some() || !args.set.is_empty() || args.brief || args.panes || args.space_time {
-        return Err("--seed, --set, --brief, --panes and --space-time cannot be used with slides"
-            .to_owned()
-            .into());
+        let message = "--seed, --set, --brief, --panes and --space-time cannot be used with slides";
+        return Err(message.to_owned().into());
     }
-    let (name, talk) = present::talk(&args.what)?;
-    let step = |it: &Option<Position>| it.as_ref().map(|it| it.step(&talk)).transpose();
-    let end = |it: TalkPosition| TalkPosition::stands(it.beat);
-    let first = if args.picture_only { talk.numbered(1)? } else { TalkPosition::OPENS };
-    let from = step(&args.at)?.map(end).or(step(&args.from)?).unwrap_or(first);
-    let to =
-        step(&args.at)?.or(step(&args.to)?).map_or(TalkPosition::stands(talk.beats.len() - 1), end);
+    let NamedTalk { name, talk } = present::load_talk(&args.what)?;
+    let (from, to) = talk_range(args, &talk)?.into_inner();
+    idle_lines::warn_of_talk(&args.what, &talk, to.beat);
+
+    let mut state = args.open(Start::Talk(Box::new(Presenter::new(name, talk))));
+    args.camera().record_talk(&mut state, (from, to), sink);
+    Ok(())
+}
+
+/// Returns the first and the last position of a talk to record.
+fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> {
+    let end_of_step = TalkPosition::stands;
+    // With `--picture-only`, skip the title slide (`OPENS`) and start at the first step.
+    let start = if args.picture_only { talk.numbered(1)? } else { TalkPosition::OPENS };
+    if let Some(position) = &args.at {
+        let still = end_of_step(position.step(talk)?.beat);
+        return Ok(still..=still);
+    }
+
+    let from = match &args.from {
+        Some(position) => position.step(talk)?,
+        None => start,
+    };
+    let to = match &args.to {
+        Some(position) => end_of_step(position.step(talk)?.beat),
+        None => end_of_step(talk.beats.len() - 1),
+    };
     if to < from {
         return Err(BACKWARDS.to_owned().into());
     }
-    idle_lines::warn_of_talk(&args.what, &talk, to.beat);
-    args.camera().record_talk(
-        &mut args.open(Start::Talk(Box::new(Presenter::new(name, talk)))),
-        (from, to),
-        sink,
-    );
-    Ok(())
+    Ok(from..=to)
 }
 
 fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
-    let resolve_run_argument::Resolved { source, incident, seed } =
-        resolve_run_argument::resolve(&args.what, args.seed)?;
-    let time = |it: &Option<Position>| it.as_ref().map(|it| it.time(incident)).transpose();
-    let (source, at) = (source.set(&args.set)?, time(&args.at)?);
-    let end = match &source {
-        RunSource::Scenario(_, file) => Instant(file.scenario.until.0),
-        RunSource::Replay(replay) => replay.clock,
-    };
-    let (from, to) =
-        (at.or(time(&args.from)?).unwrap_or(Instant::ZERO), at.or(time(&args.to)?).unwrap_or(end));
-    if to < from {
-        return Err(BACKWARDS.to_owned().into());
-    }
+    let Resolved { source, incident, seed } = resolve_run_argument::resolve(&args.what, args.seed)?;
+    let source = source.set(&args.set)?;
+    let Period { start: from, end: to } = time_range(args, &source, incident)?;
     idle_lines::warn_of_source(&args.what, &source, seed);
-    // Running to the end first refuses a run that is too long, and gives a replay its later actions.
-    let run::FinishedRun { mut session, limit_error, .. } =
-        run::run_to_end(source, seed, Some(to))?;
+
+    // Simulate up to `to` first, and rewind afterwards. This refuses a run that is too long, and
+    // loads the user actions that a replay has after `from`.
+    let run::FinishedRun { session, limit_error, .. } = run::run_to_end(source, seed, Some(to))?;
     if let Some(message) = limit_error {
         return Err(CliError::from(message));
     }
+
+    // Use the incident's own screen only if no other view was requested, and the scenario still has
+    // every service that the screen measures.
     let is_overview = !args.panes && !args.space_time;
-    let incident = incident.filter(|it| is_overview && it.can_measure(session.scenario()));
+    let incident =
+        incident.filter(|incident| is_overview && incident.can_measure(session.scenario()));
     if args.brief && incident.is_none() {
-        return Err(format!(
-            "--brief: `{}` is not an incident; expected one, such as facebook-2021",
-            args.what
-        )
-        .into());
+        let name = &args.what;
+        let message =
+            format!("--brief: `{name}` is not an incident; expected one, such as facebook-2021");
+        return Err(message.into());
     }
-    if at.is_some() && !args.picture_only {
-        let mut screen = Buffer::empty(Rect::new(0, 0, args.size.0, args.size.1));
-        match incident {
-            Some(incident) => {
-                crate::tui::incident::draw_still(incident, session, theme, &mut screen);
-            }
-            None => screen = draw_screen(&session, theme, args),
-        }
-        sink(&screen, STILL_US);
-        return Ok(());
-    }
-    if session.commands().is_empty() {
-        // A run that was rewound would be labelled as the past.
-        session = Session::new(session.scenario().clone(), session.seed());
-        session.advance_to(from, u64::MAX);
+
+    // A still of the whole screen is drawn directly. Anything else is recorded from the running UI.
+    if args.at.is_some() && !args.picture_only {
+        sink(&draw_still(session, incident, theme, args), STILL_US);
     } else {
-        session.seek(Seek::Time(from));
+        let mut state = open_lab(args, rewind(session, from), incident);
+        args.camera().record_run(&mut state, (from, to), sink);
     }
-    let start = Start::Replay { session: Box::new(session), name: args.what.clone() };
-    let mut state = args.open(match incident {
-        Some(incident) => Start::Incident { incident, run: Box::new(start) },
-        None => start,
-    });
-    if let Some(lab) = &mut state.lab {
-        lab.tell_briefly(args.brief);
-        (lab.details, lab.picture) =
-            (args.panes, if args.space_time { Picture::SpaceTime(None) } else { Picture::Cluster });
-    }
-    args.camera().record_run(&mut state, (from, to), sink);
     Ok(())
 }
 
-/// Records the frames, and writes them to the files.
-pub fn run(args: &Args) -> Result<ExitCode> {
-    let theme = Theme::named(&args.theme).ok_or_else(|| {
-        let names: Vec<&str> = THEMES.iter().map(|(name, _)| *name).collect();
-        let names = names.join(", ");
-        CliError::from(format!("--theme: found `{}`, expected one of {names}", args.theme))
-    })?;
-    args.svg.iter().try_for_each(|it| require_extension(it, "svg"))?;
-    args.cast.iter().try_for_each(|it| require_extension(it, "cast"))?;
-    let palette =
-        if args.at.is_some() { ExportPalette::under(&theme) } else { ExportPalette::of(&theme) };
-    let (mut animation, mut cast, mut still) = (Animation::default(), Asciicast::default(), None);
-    let mut size = (args.size.0, if args.picture_only { 1 } else { args.size.1 });
-    let mut sink = |frame: &Buffer, micros: u64| {
-        let used = frame.content.iter().rposition(|it| it.symbol() != " ").unwrap_or(0);
-        size.1 = size.1.max((used / usize::from(size.0)) as u16 + 1);
-        match (&args.svg, &args.at) {
-            (Some(_), Some(_)) => {
-                still = Some(if args.picture_only { trimmed(frame) } else { frame.clone() });
-            }
-            (Some(_), None) => animation.add(frame, &palette, micros),
-            (None, _) => {}
-        }
-        args.cast.iter().for_each(|_| cast.add(frame, micros));
+/// Returns the first and the last time of a run to record.
+fn time_range(args: &Args, source: &RunSource, incident: Option<&Incident>) -> Result<Period> {
+    if let Some(position) = &args.at {
+        let still = position.time(incident)?;
+        return Ok(Period { start: still, end: still });
+    }
+
+    let from = match &args.from {
+        Some(position) => position.time(incident)?,
+        None => Instant::ZERO,
     };
-    if args.is_talk() {
-        record_talk(args, &mut sink)
-    } else {
-        record_run(args, &theme, &mut sink)
-    }?;
-    if let Some(path) = &args.svg {
-        files::write_out(
-            path,
-            &still.map_or_else(|| animation.finish(size, &palette), |it| svg(&it, &palette)),
-        )?;
+    let to = match (&args.to, source) {
+        (Some(position), _) => position.time(incident)?,
+        (None, RunSource::Scenario(_, file)) => Instant(file.scenario.until.0),
+        (None, RunSource::Replay(replay)) => replay.clock,
+    };
+    if to < from {
+        return Err(BACKWARDS.to_owned().into());
     }
-    if let Some(path) = &args.cast {
-        files::write_out(path, &cast.finish(size, &ExportPalette::of(&theme)))?;
-    }
-    Ok(ExitCode::SUCCESS)
+    Ok(Period { start: from, end: to })
 }
 
-/// Draws the lab at the session's current time.
-fn draw_screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
+/// Moves a finished run back to `time`.
+fn rewind(mut session: Session, time: Instant) -> Session {
+    if session.commands().is_empty() {
+        // Start again instead, because the screen labels a run that was rewound as the past.
+        session = Session::new(session.scenario().clone(), session.seed());
+        session.advance_to(time, u64::MAX);
+    } else {
+        session.seek(Seek::Time(time));
+    }
+    session
+}
+
+/// Opens a run in the lab, with the view that the flags select.
+fn open_lab(args: &Args, session: Session, incident: Option<&'static Incident>) -> State {
+    let run = Start::Replay { session: Box::new(session), name: args.what.clone() };
+    let mut state = args.open(match incident {
+        Some(incident) => Start::Incident { incident, run: Box::new(run) },
+        None => run,
+    });
+    if let Some(lab) = &mut state.lab {
+        lab.tell_briefly(args.brief);
+        lab.details = args.panes;
+        lab.picture = args.picture();
+    }
+    state
+}
+
+/// Draws the incident's screen, or else the lab's, at the session's current time.
+fn draw_still(
+    session: Session,
+    incident: Option<&'static Incident>,
+    theme: &Theme,
+    args: &Args,
+) -> Buffer {
     let (width, height) = args.size;
-    let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
-    let chains = if run::explanation_events(session) <= EXPLANATION_EVENTS_MAX {
-        explain_run::chains(session).into_iter().map(|explained| explained.chain).collect()
-    } else {
-        print_error(&"note: the run is too long to explain, so the picture may lack its causes\n");
-        Vec::new()
-    };
-    let run =
-        RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &chains };
     let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
-    let area = buffer.area;
-    let theme = theme.clone().with_names(Names::of(session.scenario()));
-    let (options, mut hits) = (ViewOptions::at_rest(&theme), Vec::new());
-    if overview::fits(area) && !args.panes {
-        let keymap = Keymap::default();
-        let picture = if args.space_time { Picture::SpaceTime(None) } else { Picture::Cluster };
-        let controls = Controls { picture, ..build_control_hints::of_picture(&keymap) };
-        let summary = RunSummary::read(&run).with_blames(Attribution::complete(session).blames());
-        overview::draw_summary(&summary, &options, &controls, area, &mut buffer, &mut hits);
-    } else {
-        crate::tui::overview::details::draw(&run, &options, area, &mut buffer, &mut hits);
+    match incident {
+        Some(incident) => crate::tui::incident::draw_still(incident, session, theme, &mut buffer),
+        None => draw_lab(&session, theme, args, &mut buffer),
     }
     buffer
 }
 
+/// Draws the lab's overview. Draws the details view instead with `--panes`, or if the overview does
+/// not fit.
+fn draw_lab(session: &Session, theme: &Theme, args: &Args, buffer: &mut Buffer) {
+    let run = RunView {
+        session,
+        scene: &session.scene(),
+        standing: &session.active_findings(),
+        faults: &session.faults(),
+        chains: &cause_chains(session),
+    };
+    let area = buffer.area;
+    let theme = theme.clone().with_names(Names::of(session.scenario()));
+    let options = ViewOptions::at_rest(&theme);
+    let mut click_targets = Vec::new();
+
+    if overview::fits(area) && !args.panes {
+        let keymap = Keymap::default();
+        let controls =
+            Controls { picture: args.picture(), ..build_control_hints::of_picture(&keymap) };
+        let summary = RunSummary::read(&run).with_blames(Attribution::complete(session).blames());
+        overview::draw_summary(&summary, &options, &controls, area, buffer, &mut click_targets);
+    } else {
+        overview::details::draw(&run, &options, area, buffer, &mut click_targets);
+    }
+}
+
+/// Runs cause analysis, unless that would take too long.
+fn cause_chains(session: &Session) -> Vec<Chain> {
+    if run::explanation_events(session) > EXPLANATION_EVENTS_MAX {
+        print_error(&"note: the run is too long to explain, so the picture may lack its causes\n");
+        return Vec::new();
+    }
+    explain_run::chains(session).into_iter().map(|explained| explained.chain).collect()
+}
+
 /// Parses a size such as `120x36`.
 fn parse_size(text: &str) -> std::result::Result<(u16, u16), String> {
-    let (most_wide, most_high) = SIZE_MAX;
-    let invalid = || {
-        format!(
-            "`{text}` isn't a size; expected columns and rows such as 120x36, from \
-             {WIDTH_MIN}x{HEIGHT_MIN} to {most_wide}x{most_high}"
-        )
-    };
-    let (width, height) = text.split_once('x').ok_or_else(invalid)?;
-    let width = width.parse().ok().filter(|width| (WIDTH_MIN..=most_wide).contains(width));
-    let height = height.parse().ok().filter(|height| (HEIGHT_MIN..=most_high).contains(height));
-    width.zip(height).ok_or_else(invalid)
+    let (width_max, height_max) = SIZE_MAX;
+    if let Some((width, height)) = text.split_once('x')
+        && let Ok(width) = width.parse::<u16>()
+        && let Ok(height) = height.parse::<u16>()
+        && (WIDTH_MIN..=width_max).contains(&width)
+        && (HEIGHT_MIN..=height_max).contains(&height)
+    {
+        return Ok((width, height));
+    }
+    Err(format!(
+        "`{text}` isn't a size; expected columns and rows such as 120x36, from \
+         {WIDTH_MIN}x{HEIGHT_MIN} to {width_max}x{height_max}"
+    ))
 }

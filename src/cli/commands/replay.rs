@@ -11,7 +11,7 @@ pub struct Args {
     #[arg(value_name = "TOKEN|FILE|INCIDENT")]
     replay: String,
     #[command(flatten)]
-    pub look: launch_tui::DisplayOptions,
+    pub display: launch_tui::DisplayOptions,
 }
 
 /// Resolves the argument to the replay or incident to open.

@@ -8,7 +8,7 @@ use crate::cli::launch_tui;
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(flatten)]
-    pub look: launch_tui::DisplayOptions,
+    pub display: launch_tui::DisplayOptions,
 }
 
 /// Returns the number of days since the Unix epoch, or 0 if the clock is set earlier than that.

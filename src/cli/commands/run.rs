@@ -1,28 +1,44 @@
 //! `faultlab run`: runs one scenario without the terminal UI and reports the result.
+//!
+//! The exit code says whether the run met its file's expectations, SLOs and what-ifs. A *what-if*
+//! is an expectation about a rerun with some settings changed.
+//!
+//! The command resolves its argument to a scenario or a replay, applies `--set`, and then takes one
+//! of two paths. With `--seeds`, `run_with_seeds` prints a summary of many runs. Otherwise
+//! `run_once` simulates one run, and prints JSON, a text report, or the special report of an
+//! *incident*, which is the model of a real outage.
+//!
+//! Unless `--no-explain` is set, more reruns explain the result. They find:
+//!
+//! - *cause chains*, which lead from faults to failures, and *remedies*, which prevent failures;
+//! - *defences*, the fault-tolerance mechanisms that acted in the run;
+//! - *protective defaults*, the default settings of a service graph that limited the harm.
 
+use std::fmt::Write;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use itertools::Itertools;
 use serde::Serialize;
 
 use crate::cli::output::multi_seed_summary::Summary;
 use crate::cli::output::run_json::Outcome;
 use crate::cli::output::service_metrics::Internals;
 use crate::cli::output::service_metrics::service_levels_json::Levels;
-use crate::cli::output::trace_json;
+use crate::cli::output::{incident_report, trace_json};
 use crate::cli::protective_defaults::{self, ProtectiveDefault};
-use crate::cli::report::{Report, Source};
-use crate::cli::resolve_run_argument::RunSource;
+use crate::cli::report::{CheckedWhatIf, Report, Source};
+use crate::cli::resolve_run_argument::{Resolved, RunSource, SEED};
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, defences, explain_run, idle_lines, print, print_error,
+    CliError, Result, defences, exit_code, explain_run, idle_lines, print, print_error,
     print_json_line, resolve_run_argument, run_seeds, run_within_event_limit,
 };
-use crate::incidents::Incident;
+use crate::incidents::{self, Incident};
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::ineffective_settings::warnings;
-use crate::lab::scenario::overrides;
+use crate::lab::scenario::{Expectation, overrides};
 use crate::lab::service_levels::ObjectiveResult;
 use crate::lab::text::service_levels;
 use crate::lab::{
@@ -34,6 +50,7 @@ use crate::sim::{Instant, Span};
 /// The longest replay token that is printed to a terminal without `--share`.
 const TOKEN_CHARS_MAX: usize = 200;
 
+/// The largest value of `--seeds`.
 const SEEDS_MAX: u64 = 10_000;
 
 /// Approximate fixed cost of cause analysis, in reruns. Each fault adds one more rerun.
@@ -123,60 +140,65 @@ pub struct Args {
 
 /// Runs the scenario and prints the result.
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
-    let resolve_run_argument::Resolved { source, incident, seed } =
-        resolve_run_argument::resolve(&args.what, args.seed)?;
+    let Resolved { source, incident, seed } = resolve_run_argument::resolve(&args.what, args.seed)?;
     let run_source = source.set(&args.set)?;
     print_warnings(&args.what, &args.set, &run_source);
     idle_lines::warn_of_source(&args.what, &run_source, seed);
     let until = args.until.as_ref().map(|until| until.resolve(incident)).transpose()?;
-    if let Some(count) = args.seeds {
-        return run_with_seeds(
-            args,
-            run_source,
-            (seed.unwrap_or(resolve_run_argument::SEED), count),
-            until,
-        );
+
+    match args.seeds {
+        Some(count) => run_with_seeds(args, run_source, seed.unwrap_or(SEED), count, until),
+        None => run_once(args, run_source, seed, incident, until),
     }
-    if let (RunSource::Scenario(name, file), None) = (&run_source, until) {
-        run_within_event_limit::require_what_ifs_fit(
-            name,
-            file,
-            seed.unwrap_or(resolve_run_argument::SEED),
-        )?;
+}
+
+/// Runs a scenario or replay with one seed, and prints the result.
+fn run_once(
+    args: &Args,
+    run_source: RunSource,
+    seed: Option<u64>,
+    incident: Option<&'static Incident>,
+    until: Option<Instant>,
+) -> Result<ExitCode> {
+    // The scenario's what-ifs describe a complete run, so skip them if `--until` sets another end.
+    let checks_what_ifs = until.is_none();
+    if checks_what_ifs && let RunSource::Scenario(name, file) = &run_source {
+        run_within_event_limit::require_what_ifs_fit(name, file, seed.unwrap_or(SEED))?;
     }
+
     let is_replay = matches!(run_source, RunSource::Replay(_));
     let FinishedRun { name, session, divergence, what_if, limit_error } =
         run_to_end(run_source, seed, until)?;
+    // A run that hit the event limit is an error, but a text report of what it did is printed
+    // first.
     if let Some(message) = limit_error {
         if !args.json {
             print_unfinished(&name, &session)?;
         }
         return Err(CliError::from(message));
     }
-    let incident = incident.filter(|incident| incident.can_measure(session.scenario()));
     if args.trace.is_some() || args.history.is_some() {
         trace_json::write(&session, args.trace.as_deref(), args.history.as_deref())?;
     }
-    if let Some(incident) = incident.filter(|_| !args.json) {
+
+    // An incident has its own text report, if `--set` has left every service that it measures.
+    let incident = incident.filter(|incident| incident.can_measure(session.scenario()));
+    if let Some(incident) = incident
+        && !args.json
+    {
         return print_incident(incident, &session, args.share);
     }
-    // The scenario's `what_if` expectations describe a complete run, so skip them if `--until` sets
-    // another end time.
-    let what_if = what_if.into_iter().filter(|_| args.until.is_none()).map(|one| {
-        let met = one.is_met(session.seed());
-        (one, met)
-    });
-    let what_if: Vec<(WhatIf, bool)> = what_if.collect();
-    let spellings =
-        Spellings::read(&resolve_run_argument::scenario_text(&args.what).unwrap_or_default());
-    let (chains, remedies) = (&[], None);
+
+    let what_if_results =
+        if checks_what_ifs { check_what_ifs(what_if, session.seed()) } else { Vec::new() };
+    // Collect the inputs of the report. The printing functions find the chains and remedies.
     let source = Source {
         name: &name,
         session: &session,
-        chains,
-        remedies,
-        what_if: &what_if,
-        spellings: &spellings,
+        chains: &[],
+        remedies: None,
+        what_if: &what_if_results,
+        spellings: &read_spellings(&args.what),
         is_replay,
     };
     if args.json {
@@ -185,22 +207,36 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
         print_report(args, &source)?;
     }
 
-    let as_expected = session
-        .scenario()
-        .expect
-        .iter()
-        .all(|one| one.judge(session.panel(), session.clock()).is_met())
-        && what_if.iter().all(|(_, met)| *met)
-        && unmet_slo(&session).is_empty();
-    Ok(exit_code(as_expected))
+    let is_as_expected = unmet_expectations(&session).is_empty()
+        && what_if_results.iter().all(|checked| checked.is_met)
+        && unmet_objectives(&session).is_empty();
+    Ok(exit_code(is_as_expected))
 }
 
-fn exit_code(as_expected: bool) -> ExitCode {
-    if as_expected { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) }
+/// Runs each what-if, and pairs it with whether it is met.
+fn check_what_ifs(what_ifs: Vec<WhatIf>, seed: u64) -> Vec<CheckedWhatIf> {
+    let mut results = Vec::new();
+    for what_if in what_ifs {
+        let is_met = what_if.is_met(seed);
+        results.push(CheckedWhatIf { what_if, is_met });
+    }
+    results
 }
 
-fn unmet_slo(session: &Session) -> Vec<ObjectiveResult> {
-    session.objectives().into_iter().filter(|judgement| !judgement.is_met()).collect()
+/// Reads how the scenario's file spells its expectations, so that a report can quote them.
+fn read_spellings(argument: &str) -> Spellings {
+    Spellings::read(&resolve_run_argument::scenario_text(argument).unwrap_or_default())
+}
+
+fn unmet_expectations(session: &Session) -> Vec<&Expectation> {
+    let expectations = session.scenario().expect.iter();
+    expectations
+        .filter(|expectation| !expectation.judge(session.panel(), session.clock()).is_met())
+        .collect()
+}
+
+fn unmet_objectives(session: &Session) -> Vec<ObjectiveResult> {
+    session.objectives().into_iter().filter(|objective| !objective.is_met()).collect()
 }
 
 /// Runs the scenario with `count` consecutive seeds starting at `first`, and prints how often each
@@ -208,7 +244,8 @@ fn unmet_slo(session: &Session) -> Vec<ObjectiveResult> {
 fn run_with_seeds(
     args: &Args,
     run_source: RunSource,
-    (first, count): (u64, u64),
+    first: u64,
+    count: u64,
     until: Option<Instant>,
 ) -> Result<ExitCode> {
     let RunSource::Scenario(name, mut file) = run_source else {
@@ -218,26 +255,52 @@ fn run_with_seeds(
     let last = first.checked_add(count - 1).ok_or_else(|| {
         CliError::from(format!("--seeds {count} from --seed {first} passes the largest seed"))
     })?;
-    let mut command = format!("faultlab run {}", shell_quote(&args.what));
-    command
-        .extend(args.set.iter().flat_map(|setting| [" --set ".to_owned(), shell_quote(setting)]));
-    if let Some(until) = until {
-        command.extend([" --until ".to_owned(), Span(until.0).to_string()]);
+    // The what-ifs describe a complete run.
+    if until.is_some() {
         file.what_if.clear();
     }
+
     let end = until.unwrap_or(Instant(file.scenario.until.0));
     run_within_event_limit::require_fit(&name, &file.scenario, first, Span(end.0))?;
     run_within_event_limit::require_what_ifs_fit(&name, &file, first)?;
     let results = run_seeds::run(&file, &(first..=last), end)?;
-    let spellings =
-        Spellings::read(&resolve_run_argument::scenario_text(&args.what).unwrap_or_default());
-    let expect =
-        file.scenario.expect.iter().enumerate().map(|(k, one)| spellings.quote_expectation(k, one));
-    let expectations =
-        expect.chain(file.what_if.iter().map(|one| spellings.quote_what_if(one))).collect();
-    let summary = Summary { name: &name, command, expectations, results: &results };
-    if args.json { print_json_line(&summary.to_json()) } else { print(&summary) }?;
+
+    let summary = Summary {
+        name: &name,
+        command: rerun_command(args, until),
+        expectations: quote_expectations(&file, &read_spellings(&args.what)),
+        results: &results,
+    };
+    if args.json {
+        print_json_line(&summary.to_json())?;
+    } else {
+        print(&summary)?;
+    }
     Ok(exit_code(results.iter().all(run_seeds::SeedResult::is_met)))
+}
+
+/// Quotes a file's `expect` entries, and then its `what_if` entries.
+fn quote_expectations(file: &ScenarioFile, spellings: &Spellings) -> Vec<String> {
+    let mut quotes = Vec::new();
+    for (index, expectation) in file.scenario.expect.iter().enumerate() {
+        quotes.push(spellings.quote_expectation(index, expectation));
+    }
+    for what_if in &file.what_if {
+        quotes.push(spellings.quote_what_if(what_if));
+    }
+    quotes
+}
+
+/// Returns the shell command that runs the same scenario again, without its seed.
+fn rerun_command(args: &Args, until: Option<Instant>) -> String {
+    let mut command = format!("faultlab run {}", shell_quote(&args.what));
+    for setting in &args.set {
+        let _ = write!(command, " --set {}", shell_quote(setting));
+    }
+    if let Some(until) = until {
+        let _ = write!(command, " --until {}", Span(until.0));
+    }
+    command
 }
 
 /// Quotes an argument if a shell would otherwise split or expand it.
@@ -248,32 +311,37 @@ fn shell_quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
+/// Explains the run, and prints it as a [`ClusterJson`] or a [`ServiceGraphJson`].
 fn print_json(
     args: &Args,
-    source @ Source { name, session, what_if, .. }: &Source,
-    parted: Option<ReplayDivergence>,
+    source: &Source,
+    divergence: Option<ReplayDivergence>,
     incident: Option<&'static Incident>,
 ) -> Result<()> {
+    let session = source.session;
     let mut chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
     let remedies = explain_run::remedies(session, &chains);
-    explain_run::decide(session, &mut chains);
-    let outcome =
-        Outcome::of(name, session, parted, (&chains, remedies.as_ref())).with_what_ifs(what_if);
+    explain_run::add_probabilities(session, &mut chains);
+    let outcome = Outcome::of(source.name, session, divergence, &chains, remedies.as_ref())
+        .with_what_ifs(source.what_if);
+
+    let slo = &session.scenario().slo;
+    // Only a service graph records its service levels as it runs.
     let Some(recorder) = session.service_levels() else {
-        let levels = session.slo_levels().map(|it| Levels::of(&it, &session.scenario().slo));
-        return print_json_line(&RegisterJson { outcome: &outcome, levels });
+        let levels = session.slo_levels().map(|levels| Levels::of(&levels, slo));
+        return print_json_line(&ClusterJson { outcome: &outcome, levels });
     };
     let names = Names::of(session.scenario());
     print_json_line(&ServiceGraphJson {
         outcome: &outcome.with_names(&names),
-        names: names.iter().map(|(who, name)| (who.to_string(), name.to_owned())).collect(),
+        names: names.iter().map(|(node, name)| (node.to_string(), name.to_owned())).collect(),
         internals: Internals::of(session),
-        protective_defaults: defaults(args, source)
+        protective_defaults: find_protective_defaults(args, source)
             .iter()
             .map(ProtectiveDefault::to_json)
             .collect(),
-        levels: Levels::of(&recorder.levels(session.clock()), &session.scenario().slo),
-        incident: incident.map(|it| crate::cli::output::incident_report::Json::of(it, session)),
+        levels: Levels::of(&recorder.levels(session.clock()), slo),
+        incident: incident.map(|incident| incident_report::Json::of(incident, session)),
     })
 }
 
@@ -290,105 +358,116 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     if is_slow {
         print(Report::new(unexplained).verdict())?;
     }
+
     let chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
     let remedies = explain_run::remedies(session, &chains);
     let report =
         Report::new(&Source { chains: &chains, remedies: remedies.as_ref(), ..*unexplained });
+
+    // Assemble the sections. The verdict is omitted if it was printed above. A run without a short
+    // explanation gets the full report even without `--full`.
     let verdict = if is_slow { String::new() } else { report.verdict() };
-    let short = report.short_explanation();
-    let is_full = args.full || short.is_none();
-    let defaults: String = defaults(args, unexplained).iter().map(ToString::to_string).collect();
+    let short_explanation = report.short_explanation();
+    let is_full = args.full || short_explanation.is_none();
+    let explanation = short_explanation.unwrap_or_default();
+    let defaults = find_protective_defaults(args, unexplained).iter().join("");
     let defences = defence_lines(args, unexplained, &report, is_full);
-    let rest =
+    let details =
         if is_full { format!("{report}{}", Internals::of(session)) } else { report.short_ending() };
-    let (short, totals) = (short.unwrap_or_default(), report.totals(is_full));
-    print(format_args!(
-        "{verdict}{short}{totals}{defences}{defaults}{rest}\n{}\n",
-        format_replay_token(session, args.share)
-    ))
+    let totals = report.totals(is_full);
+    let token = format_replay_token(session, args.share);
+    print(format_args!("{verdict}{explanation}{totals}{defences}{defaults}{details}\n{token}\n"))
 }
 
+/// Describes what the run's defences, its fault-tolerance mechanisms, did and whether it mattered.
 fn defence_lines(args: &Args, source: &Source, report: &Report, is_full: bool) -> String {
     if args.no_explain {
         return String::new();
     }
-    let settings = args.set.iter().flat_map(|it| overrides::settings(it));
-    let named: Vec<_> = settings.filter_map(|it| Some(overrides::parts(it).ok()?.0)).collect();
+    let overridden_paths: Vec<&str> = args
+        .set
+        .iter()
+        .flat_map(|flag| overrides::settings(flag))
+        .filter_map(|setting| overrides::parts(setting).ok())
+        .map(|(path, _value)| path)
+        .collect();
+    // A service graph has its own analysis of defences, which is not used for a replay.
     if source.session.scenario().services().is_some() && !source.is_replay {
-        return defences::services::find(source.session, &named)
-            .iter()
-            .map(ToString::to_string)
-            .collect();
+        return defences::services::find(source.session, &overridden_paths).iter().join("");
     }
-    let mut found = defences::find(source.session, &named, is_full);
-    found.retain(|it| it.fix().is_none_or(|fix| !report.suggests_first(&fix)));
-    found.iter().map(ToString::to_string).collect()
+
+    // Leave out a defence whose fix is already the report's first suggestion.
+    defences::find(source.session, &overridden_paths, is_full)
+        .iter()
+        .filter(|defence| defence.fix().is_none_or(|fix| !report.suggests_first(&fix)))
+        .join("")
 }
 
-/// A replay may contain the user's own actions, which a rerun of its scenario would lack.
-fn defaults(args: &Args, source: &Source) -> Vec<ProtectiveDefault> {
+fn find_protective_defaults(args: &Args, source: &Source) -> Vec<ProtectiveDefault> {
+    // A replay may contain the user's own actions, which a rerun of its scenario would lack.
     if args.no_explain || source.is_replay {
-        Vec::new()
-    } else {
-        protective_defaults::find(source.session)
+        return Vec::new();
     }
+    protective_defaults::find(source.session)
 }
 
 fn print_incident(incident: &'static Incident, session: &Session, share: bool) -> Result<ExitCode> {
-    let report = crate::cli::output::incident_report::report(incident, session);
+    let report = incident_report::report(incident, session);
 
-    let unmet = session
-        .scenario()
-        .expect
-        .iter()
-        .filter(|one| !one.judge(session.panel(), session.clock()).is_met());
-    let unmet = unmet.map(|one| format!("Expectation not met: {}\n", one.standard_form()));
-    let missed = |one: ObjectiveResult| {
-        format!("SLO not met: {}\n", service_levels::describe_objective(&one))
-    };
-    let unmet: Vec<String> = unmet.chain(unmet_slo(session).into_iter().map(missed)).collect();
-    let note = if crate::incidents::of(session.scenario()).is_some() {
+    let mut unmet = String::new();
+    for expectation in unmet_expectations(session) {
+        let _ = writeln!(unmet, "Expectation not met: {}", expectation.standard_form());
+    }
+    for objective in unmet_objectives(session) {
+        let _ = writeln!(unmet, "SLO not met: {}", service_levels::describe_objective(&objective));
+    }
+
+    // A built-in incident is recognised from the scenario in a token, but a user's incident is not.
+    let is_builtin = incidents::of(session.scenario()).is_some();
+    let note = if is_builtin {
         ""
     } else {
         "A replay token holds only the service graph. Share the file for the map and the cascade.\n"
     };
-    print(format_args!(
-        "{report}{}\n{note}{}\n",
-        unmet.concat(),
-        format_replay_token(session, share)
-    ))?;
+    let token = format_replay_token(session, share);
+    print(format_args!("{report}{unmet}\n{note}{token}\n"))?;
     Ok(exit_code(unmet.is_empty()))
 }
 
 /// Prints the report of a run that stopped early, without cause analysis.
 fn print_unfinished(name: &str, session: &Session) -> Result<()> {
-    let (chains, spellings) = (&[], &Spellings::read(""));
-    let source =
-        Source { name, session, chains, remedies: None, what_if: &[], spellings, is_replay: false };
+    let source = Source {
+        name,
+        session,
+        chains: &[],
+        remedies: None,
+        what_if: &[],
+        spellings: &Spellings::read(""),
+        is_replay: false,
+    };
     let report = Report::new(&source);
-    print(format_args!("{}{}{report}\n", report.verdict(), report.totals(true)))
+    let is_full = true;
+    print(format_args!("{}{}{report}\n", report.verdict(), report.totals(is_full)))
 }
 
-/// Prints validation warnings for the scenario with the `--set` overrides applied.
-pub(super) fn print_warnings(what: &str, settings: &[String], run_source: &RunSource) {
+/// Prints validation warnings for the scenario with the `--set` overrides applied. A warning shows
+/// its place in the file, unless an override caused it.
+pub(super) fn print_warnings(argument: &str, settings: &[String], run_source: &RunSource) {
     let RunSource::Scenario(_, overridden) = run_source else { return };
-    let text = resolve_run_argument::scenario_text(what).unwrap_or_default();
-    let in_file =
-        read_scenario(what, &text).map(|written| warnings(&written, &text)).unwrap_or_default();
+    let text = resolve_run_argument::scenario_text(argument).unwrap_or_default();
+    let file_warnings =
+        read_scenario(argument, &text).map(|written| warnings(&written, &text)).unwrap_or_default();
+
     // `warnings` reports an ineffective `idempotency: true` only if it appears in the text that it
     // is given. A value from `--set` is not in the scenario file. In that case, pass the overridden
     // scenario serialised as RON, which includes every field.
     let sets_idempotency = settings.iter().any(|setting| setting.contains("idempotency"));
-    let explicit = if sets_idempotency { &overridden.scenario.to_ron() } else { &text };
-    for problem in warnings(&overridden.scenario, explicit) {
-        if in_file.contains(&problem) {
-            print_error(&problem.warning(what, &text));
+    let explicit_text = if sets_idempotency { &overridden.scenario.to_ron() } else { &text };
+    for problem in warnings(&overridden.scenario, explicit_text) {
+        if file_warnings.contains(&problem) {
+            print_error(&problem.warning(argument, &text));
         } else {
-            print_error(&format_args!(
-                "warning: {}
-",
-                problem.message
-            ));
+            print_error(&format_args!("warning: {}\n", problem.message));
         }
     }
 }
@@ -403,9 +482,10 @@ fn format_replay_token(session: &Session, share: bool) -> String {
     format!("Replay token, for `faultlab replay`:\n{token}")
 }
 
-/// The JSON of any other run. It has service levels only if its scenario has an SLO.
+/// JSON output for a run that is not a service graph. It has service levels only if its scenario
+/// has an SLO.
 #[derive(Serialize)]
-struct RegisterJson<'a> {
+struct ClusterJson<'a> {
     #[serde(flatten)]
     outcome: &'a Outcome,
     #[serde(flatten)]
@@ -425,7 +505,7 @@ struct ServiceGraphJson<'a> {
     #[serde(flatten)]
     levels: Levels,
     #[serde(skip_serializing_if = "Option::is_none")]
-    incident: Option<crate::cli::output::incident_report::Json>,
+    incident: Option<incident_report::Json>,
 }
 
 /// A completed run, with the `what_if` expectations from its file.
@@ -446,24 +526,24 @@ pub(super) fn run_to_end(
     until: Option<Instant>,
 ) -> Result<FinishedRun> {
     match run_source {
-        RunSource::Scenario(name, described) => {
-            let ScenarioFile { scenario, what_if } = *described;
+        RunSource::Scenario(name, file) => {
+            let ScenarioFile { scenario, what_if } = *file;
             let until = until.unwrap_or(Instant(scenario.until.0));
-            let mut session = Session::new(scenario, seed.unwrap_or(resolve_run_argument::SEED));
+            let mut session = Session::new(scenario, seed.unwrap_or(SEED));
             let limit_error = run_within_event_limit::advance(&mut session, &name, until)?;
             Ok(FinishedRun { name, session, divergence: None, what_if, limit_error })
         }
+        RunSource::Replay(_) if seed.is_some() => {
+            let message = "--seed cannot be used with a replay, which has its own seed".to_owned();
+            Err(CliError::from(message))
+        }
         RunSource::Replay(replay) => {
-            if seed.is_some() {
-                let message =
-                    "--seed cannot be used with a replay, which has its own seed".to_owned();
-                return Err(CliError::from(message));
-            }
             let name = replay.name().unwrap_or("replay").to_owned();
-            let (session, divergence) = run_replay(&replay, until)?;
+            let Reopened { session, parted: divergence } = replay.reopen()?;
+            let session = finish_replay(&replay, session, until)?;
+            // A replay that diverges from the recorded run is still usable, so print a note and
+            // continue.
             if let Some(divergence) = divergence {
-                // A replay that diverges from the recorded run is still usable, so print a note and
-                // continue.
                 print_error(&format_args!("note: {divergence}"));
             }
             Ok(FinishedRun { name, session, divergence, what_if: Vec::new(), limit_error: None })
@@ -471,22 +551,22 @@ pub(super) fn run_to_end(
     }
 }
 
-/// Replays a saved run to its recorded position, or to `until`.
-fn run_replay(
-    replay: &Replay,
-    until: Option<Instant>,
-) -> Result<(Session, Option<ReplayDivergence>)> {
-    let Reopened { mut session, parted } = replay.reopen()?;
+/// Plays a reopened replay to its recorded end, or to `until`.
+fn finish_replay(replay: &Replay, mut session: Session, until: Option<Instant>) -> Result<Session> {
+    if let Some(until) = until {
+        return Ok(replay.play_to(until)?);
+    }
     // A replay token saved at time zero, such as the one printed for a remedy, stands for the whole
     // run, so play it to the scenario's end.
-    let whole = (replay.reached == 0).then(|| Instant(session.scenario().until.0));
-    if let Some(until) = until.or(whole) {
-        return Ok((replay.play_to(until)?, parted));
+    if replay.reached == 0 {
+        let end = Instant(session.scenario().until.0);
+        return Ok(replay.play_to(end)?);
     }
-    let clock = session.clock();
+
+    let saved_time = session.clock();
     session.seek(Seek::End);
     // The replay's end may fall between two events with the same timestamp. Process the rest of
     // them.
-    session.advance_to(session.clock().max(clock), MOVES_MAX);
-    Ok((session, parted))
+    session.advance_to(session.clock().max(saved_time), MOVES_MAX);
+    Ok(session)
 }

@@ -1,16 +1,22 @@
 //! `faultlab sweep`: runs a scenario over a range of values of one setting, and finds the tipping
-//! point.
+//! point, or *cliff*: the two neighbouring values between which the success rate changes most.
+//!
+//! Each value is run with several seeds, and its results form one [`Point`]. The report has a table
+//! row for each point, then the cliff, and then the values that violated no guarantee.
 
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use itertools::Itertools;
 use serde_json::json;
 use unicode_width::UnicodeWidthStr;
 
 use crate::cli::output::text_layout::{paragraph, wrap_hanging};
-use crate::cli::resolve_run_argument::RunSource;
+use crate::cli::resolve_run_argument::{Resolved, RunSource, SEED};
 use crate::cli::run_within_event_limit::require_fit;
-use crate::cli::{CliError, Result, idle_lines, print, print_json_line, resolve_run_argument};
+use crate::cli::{
+    CliError, Result, core_count, idle_lines, print, print_json_line, resolve_run_argument,
+};
 use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::parameter_sweep::{Point, Sweep, SweepResults};
@@ -20,6 +26,8 @@ use crate::sim::Span;
 
 /// Width in columns of the success rate bar at 100%.
 const BAR_WIDTH: usize = 20;
+/// Width in columns of the success rate: the percentage, a gap and the bar.
+const RATE_WIDTH: usize = 7 + 2 + BAR_WIDTH;
 
 /// The arguments of `sweep`.
 #[derive(Debug, clap::Args)]
@@ -46,28 +54,34 @@ pub struct Args {
 
 /// Runs the scenario with each value and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let (source, own_seed) = resolve_run_argument::given_with_seed(&args.what)?;
-    let seed = args.seed.unwrap_or(own_seed);
-    let RunSource::Scenario(name, described) = source else {
+    let Resolved { source, seed: saved_seed, .. } = resolve_run_argument::read(&args.what)?;
+    let seed = args.seed.or(saved_seed).unwrap_or(SEED);
+    let RunSource::Scenario(name, file) = source else {
         return Err(CliError::from("expected a scenario, found a replay".to_owned()));
     };
-    let sweep = resolve_run_argument::current_or_former(&name, &described.scenario, |it| {
-        Sweep::new(it, &args.set)
-    });
-    let sweep = sweep.map_err(|wrong| CliError::from(format!("--set: {wrong}")))?;
-    sweep.scenarios().try_for_each(|it| require_fit(&name, &it, seed, it.until))?;
-    idle_lines::warn_of_runs(&args.what, sweep.scenarios().map(|it| (it, seed)));
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let swept = sweep.run(&Trials { count: args.seeds, seed, threads });
+    // If the settings do not fit a built-in scenario, its earlier versions are tried too.
+    let sweep =
+        resolve_run_argument::apply_to_current_or_former(&name, &file.scenario, |scenario| {
+            Sweep::new(scenario, &args.set)
+        })
+        .map_err(|error| CliError::from(format!("--set: {error}")))?;
+
+    // Refuse a run that would exceed the event limit, and warn of script lines without effect.
+    for scenario in sweep.scenarios() {
+        require_fit(&name, &scenario, seed, scenario.until)?;
+    }
+    idle_lines::warn_of_scenarios(&args.what, sweep.scenarios(), seed);
+    let results = sweep.run(&Trials { count: args.seeds, seed, threads: core_count() });
+
     if args.json {
-        let SweepResults { setting, seeds, points, cliff } = &swept;
+        let SweepResults { setting, seeds, points, cliff } = &results;
         print_json_line(&json!({
             "scenario": name, "setting": setting, "seed": seed, "seeds": seeds,
             "points": points, "cliff": cliff,
         }))?;
     } else {
-        print(as_text(&described.scenario.title, &swept))?;
-        if !described.scenario.slo.is_empty() {
+        print(as_text(&file.scenario.title, &results))?;
+        if !file.scenario.slo.is_empty() {
             print(paragraph(
                 "A sweep does not judge the file's SLO, and counts no partial or stale response as a \
                  success. To test a value against the SLO, use `faultlab run` with --set.",
@@ -77,70 +91,99 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepResults) -> String {
-    let widths = points.iter().map(|point| point.value.width());
-    let wide = widths.max().unwrap_or(0).max(setting.width());
-    let right = |cell: &str| " ".repeat(wide - cell.width()) + cell;
-    let mut text = format!("{}\n{}  ", paragraph(title), right(setting));
-    let _ = writeln!(text, "{:1$}  p99 latency  violated", "success rate", BAR_WIDTH + 9);
-    for Point { value, good_percent, slowest_ms, fails } in points {
-        let bar = bar(*good_percent);
-        // A p99 of zero means that no request got a response, so print a dash instead.
-        let slowest = if *slowest_ms > 0.0 {
-            format_exact(Span::millis(libm::round(*slowest_ms) as u64))
-        } else {
-            "-".to_owned()
-        };
-        let fails = fails.iter().map(|(property, runs)| {
-            match display_names::for_property(property).guarantee {
-                name if runs == seeds => name.to_owned(),
-                name => format!("{name} ({runs} of {seeds} runs)"),
-            }
-        });
-        let fails = fails.collect::<Vec<_>>().join(", ");
-        let cell = right(value);
-        let (rate, bar) = if good_percent.is_nan() {
-            ("-".to_owned(), "no requests".to_owned())
-        } else {
-            (format!("{good_percent:.1}%"), bar)
-        };
-        let line = format!("{cell}  {rate:>7}  {bar:<BAR_WIDTH$}  {slowest:>11}  ");
-        text += &wrap_hanging(&line, &fails);
-        if cliff.as_ref().is_some_and(|[before, _]| before == value) {
-            let _ = writeln!(text, "{:>wide$}  {}", "", "─ ".repeat(BAR_WIDTH / 2 + 4).trim_end());
-        }
-    }
-    let _ = match cliff {
+fn as_text(title: &str, results: &SweepResults) -> String {
+    let points = &results.points;
+    let conclusion = match &results.cliff {
         Some([before, after]) => {
-            writeln!(text, "\nThe success rate changes most between {before} and {after}.")
+            format!("\nThe success rate changes most between {before} and {after}.")
         }
-        None if points.iter().all(|it| it.good_percent.is_nan()) => writeln!(text),
-        None => writeln!(text, "\nThe success rate hardly depends on this setting."),
+        // No run had any requests, so there is no success rate to comment on.
+        None if points.iter().all(|point| point.good_percent.is_nan()) => String::new(),
+        None => "\nThe success rate hardly depends on this setting.".to_owned(),
     };
-    text + &paragraph(&safe_values(points))
+    let safe_values = paragraph(&describe_safe_values(points));
+    format!("{}\n{}{conclusion}\n{safe_values}", paragraph(title), table(results))
 }
 
-/// Describes the values of the swept setting for which no run violated a guarantee.
-fn safe_values(points: &[Point]) -> String {
-    let stretches = points.split(|point| !point.fails.is_empty());
-    let stretches = stretches.filter_map(|stretch| match stretch {
-        [] => None,
-        [first, .., last] if first.value.starts_with(|c: char| c.is_ascii_digit()) => {
-            Some(format!("{} to {}", first.value, last.value))
-        }
-        _ => Some(stretch.iter().map(|point| &*point.value).collect::<Vec<_>>().join(", ")),
-    });
-    match &stretches.collect::<Vec<_>>()[..] {
-        [] => "Every value violated a guarantee in at least one run.".to_owned(),
-        stretches => {
-            format!("No run violated a guarantee with {}.", english::list(stretches, "or"))
+/// Lays out one row for each value, with a dashed rule at the cliff.
+fn table(results: &SweepResults) -> String {
+    let SweepResults { setting, seeds, points, cliff } = results;
+    let value_widths = points.iter().map(|point| point.value.width());
+    let value_width = value_widths.max().unwrap_or(0).max(setting.width());
+    let align_right = |cell: &str| " ".repeat(value_width - cell.width()) + cell;
+
+    let mut text = format!(
+        "{}  {:RATE_WIDTH$}  p99 latency  violated\n",
+        align_right(setting),
+        "success rate"
+    );
+    for point in points {
+        let value = align_right(&point.value);
+        let rate = format_success_rate(point.good_percent);
+        let p99 = format_p99(point.slowest_ms);
+        text += &wrap_hanging(&format!("{value}  {rate}  {p99:>11}  "), &violations(point, *seeds));
+
+        if cliff.as_ref().is_some_and(|[before, _]| *before == point.value) {
+            let rule = "─ ".repeat(RATE_WIDTH / 2);
+            let _ = writeln!(text, "{:value_width$}  {}", "", rule.trim_end());
         }
     }
+    text
+}
+
+/// Formats a percentage and its bar. The percentage is NaN if there were no requests.
+fn format_success_rate(percent: f64) -> String {
+    if percent.is_nan() {
+        return format!("{:>7}  {:BAR_WIDTH$}", "-", "no requests");
+    }
+    let number = format!("{percent:.1}%");
+    format!("{number:>7}  {:BAR_WIDTH$}", bar(percent))
 }
 
 /// Draws a percentage as a bar, with a resolution of one eighth of a column.
 fn bar(percent: f64) -> String {
     let eighths = libm::round(percent / 100.0 * (BAR_WIDTH * 8) as f64) as usize;
-    let rest = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8];
-    format!("{}{rest}", "█".repeat(eighths / 8))
+    let partial_block = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8];
+    format!("{}{partial_block}", "█".repeat(eighths / 8))
+}
+
+/// A p99 of zero means that no request got a response, so it is printed as a dash.
+fn format_p99(millis: f64) -> String {
+    if millis > 0.0 {
+        format_exact(Span::millis(libm::round(millis) as u64))
+    } else {
+        "-".to_owned()
+    }
+}
+
+/// Lists the guarantees that were violated with one value, and how often if not with every seed.
+fn violations(point: &Point, seeds: u64) -> String {
+    let mut names = point.fails.iter().map(|(property, runs)| {
+        let name = display_names::for_property(property).guarantee;
+        if *runs == seeds { name.to_owned() } else { format!("{name} ({runs} of {seeds} runs)") }
+    });
+    names.join(", ")
+}
+
+/// Describes the values of the swept setting for which no run violated a guarantee.
+fn describe_safe_values(points: &[Point]) -> String {
+    let safe_ranges: Vec<String> = points
+        .split(|point| !point.fails.is_empty())
+        .filter(|range| !range.is_empty())
+        .map(describe_range)
+        .collect();
+    if safe_ranges.is_empty() {
+        return "Every value violated a guarantee in at least one run.".to_owned();
+    }
+    format!("No run violated a guarantee with {}.", english::list(safe_ranges, "or"))
+}
+
+/// Describes consecutive values: `5 to 20` if they are numbers, or else as a list.
+fn describe_range(points: &[Point]) -> String {
+    match points {
+        [first, .., last] if first.value.starts_with(|c: char| c.is_ascii_digit()) => {
+            format!("{} to {}", first.value, last.value)
+        }
+        _ => points.iter().map(|point| &point.value).join(", "),
+    }
 }

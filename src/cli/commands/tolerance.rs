@@ -1,4 +1,4 @@
-//! `faultlab tolerance`: prints the tolerance table, or measures it again.
+//! `faultlab tolerance`: prints which protocol tolerates which failure class, or measures it again.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::json;
 
 use crate::cli::output::tolerance_table;
-use crate::cli::{Result, print, print_json_line};
+use crate::cli::{Result, core_count, print, print_json_line};
 use crate::lab::parse::name_lookup;
 
 #[derive(Debug, clap::Args)]
@@ -33,8 +33,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let protocol = args.protocol.as_deref().map(name_lookup::protocol).transpose()?;
     let protocol = protocol.map(|entry| entry.name);
     if let Some(checkout) = &args.store {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        tolerance_table::store(checkout, args.threads.map_or(cores, usize::from))?;
+        tolerance_table::store(checkout, args.threads.map_or_else(core_count, usize::from))?;
     } else if args.json {
         print_json_line(&json!({ "cells": tolerance_table::cells(protocol) }))?;
     } else {

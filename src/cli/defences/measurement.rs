@@ -1,4 +1,11 @@
 //! What the mechanisms of a cluster did in one run, and how its harm compares with another's.
+//!
+//! A mechanism, such as fencing, is named by the switch that turns it on. The trace has a record
+//! for each time that it acts, for example by refusing a message.
+//!
+//! A run's *harm* is what its clients suffered: a safety violation, a stall, or failed, partial or
+//! slow requests. A *hidden error* is an internal one that clients may never notice, such as a
+//! write that was applied twice.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -13,142 +20,212 @@ use crate::oracles::errors::{false_suspicion, repeated_work};
 use crate::oracles::state::ground_truth::Member;
 use crate::protocols::message_facts::{MessageFacts, Payload};
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, ClientReport, EventKind, Instant, ProtocolEvent, Record};
+use crate::sim::{
+    Address, ClientReport, EventKind, Instant, MessageSummary, ProtocolEvent, Record,
+};
 
 /// What one mechanism did from the first fault on.
 #[derive(Clone, Debug, Default)]
-pub(in crate::cli) struct Acts {
+pub(in crate::cli) struct Activity {
+    /// When it first acted.
     pub first: Instant,
+    /// How often it acted.
     pub count: u64,
     /// How many of the messages that it acted on carried a write.
     pub writes: u64,
-    pub by: BTreeSet<Address>,
-    pub against: BTreeSet<Address>,
+    /// The nodes and clients on which it ran.
+    pub actors: BTreeSet<Address>,
+    /// The nodes and clients that it acted against, such as the senders of refused messages.
+    pub targets: BTreeSet<Address>,
 }
 
 /// How one run is worse than another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Worse {
+pub(in crate::cli) enum Regression {
+    /// Only the worse run violates a safety property.
     Unsafe,
-    /// It has a stall or an internal error with this property.
+    /// The worse run has a stall or an internal error, of the property with this name.
     Reports(&'static str),
-    Requests {
-        harm: Harm,
-        from: u64,
-        to: u64,
-    },
-    /// At its end, a member still takes a running one for dead.
+    /// The number of requests with this harm rises.
+    Requests { harm: Harm, from: u64, to: u64 },
+    /// At the end of the worse run, a member still considers a running member dead.
     StaysSplit,
 }
 
+/// The measurements of one run.
 pub(super) struct Run {
     pub harm: HarmLog,
-    pub acts: SmallMap<Switch, Acts>,
+    pub activity: SmallMap<Switch, Activity>,
     /// The properties of all its findings.
     reported: BTreeSet<&'static str>,
-    /// Each member with one that it takes for dead, if both are running at the end.
+    /// Pairs of a member and a peer that it has declared dead, although both are running at the
+    /// end.
     false_deaths: BTreeSet<[Address; 2]>,
 }
 
+/// One action of a mechanism.
+struct Intervention {
+    switch: Switch,
+    target: Address,
+}
+
 impl Run {
+    /// Runs `trial` until `end`, and measures it.
     pub fn of(scenario: &Scenario, mut trial: Trial, end: Instant) -> Run {
-        let (acts, reported, false_deaths) = Default::default();
-        let mut run = Run { harm: scenario.harm_log(), acts, reported, false_deaths };
-        let (mut has_fault, mut arrival) = (scenario.faults.is_empty(), None);
+        let mut run = Run {
+            harm: scenario.harm_log(),
+            activity: SmallMap::new(),
+            reported: BTreeSet::new(),
+            false_deaths: BTreeSet::new(),
+        };
+
+        // Activity counts from the first fault on, or from the start if no fault is planned.
+        let mut is_counting = scenario.faults.is_empty();
+        let mut last_delivery = None;
         trial.run(end, |record, signals| {
             run.harm.observe(record, signals);
             run.reported.extend(signals.iter().map(Signal::property));
             run.observe_membership(record);
             match record.what {
-                EventKind::Pulled { .. } => has_fault = true,
-                EventKind::Delivered { detail, .. } => arrival = Some(detail),
+                // A fault took effect.
+                EventKind::Pulled { .. } => is_counting = true,
+                EventKind::Delivered { detail, .. } => last_delivery = Some(detail),
                 _ => {}
             }
-            if let Some((switch, against)) = act(record).filter(|_| has_fault) {
-                let acts = run
-                    .acts
-                    .entry(switch)
-                    .or_insert_with(|| Acts { first: record.at, ..Acts::default() });
-                let payload = arrival.and_then(|it| MessageFacts::of(&it, None).payload);
-                acts.count += 1;
-                acts.writes += u64::from(payload == Some(Payload::Cause));
-                acts.by.extend(record.who);
-                acts.against.insert(against);
+            if is_counting {
+                run.observe_activity(record, last_delivery.as_ref());
             }
             ControlFlow::Continue(())
         });
+
         run.harm.finalize(end, &trial.oracles().verdicts(end));
-        let is_running =
-            |node: &Address| trial.oracles().truth().member(*node).is_some_and(Member::lives);
-        run.false_deaths.retain(|pair| pair.iter().all(is_running));
+        let cluster = trial.oracles().truth();
+        let is_running = |node| cluster.member(node).is_some_and(Member::lives);
+        run.false_deaths.retain(|&[member, peer]| is_running(member) && is_running(peer));
         run
     }
 
+    /// Tracks which members have declared which peers dead.
     fn observe_membership(&mut self, record: &Record) {
-        let Some(who) = record.who else { return };
+        let Some(member) = record.who else { return };
         match record.what {
-            EventKind::Noted(ProtocolEvent::Buries(other)) => {
-                self.false_deaths.insert([who, other]);
+            // The member declared the peer dead.
+            EventKind::Noted(ProtocolEvent::Buries(peer)) => {
+                self.false_deaths.insert([member, peer]);
             }
-            EventKind::Noted(ProtocolEvent::Trusts(other) | ProtocolEvent::Suspects(other)) => {
-                self.false_deaths.remove(&[who, other]);
+            EventKind::Noted(ProtocolEvent::Trusts(peer) | ProtocolEvent::Suspects(peer)) => {
+                self.false_deaths.remove(&[member, peer]);
             }
-            EventKind::Booted => self.false_deaths.retain(|it| it[0] != who),
+            // A member that restarts forgets its declarations.
+            EventKind::Booted => self.false_deaths.retain(|&[declarer, _]| declarer != member),
             _ => {}
         }
     }
 
-    /// Returns the error that `switch` is meant to prevent and no client need notice, if the run has it.
-    pub fn hidden_error(&self, switch: Switch) -> Option<Worse> {
+    /// Counts the action of a mechanism in `record`, if any, as a reaction to `last_delivery`.
+    fn observe_activity(&mut self, record: &Record, last_delivery: Option<&MessageSummary>) {
+        let Some(Intervention { switch, target }) = intervention(record) else { return };
+        let activity = self
+            .activity
+            .entry(switch)
+            .or_insert_with(|| Activity { first: record.at, ..Activity::default() });
+
+        activity.count += 1;
+        let payload = last_delivery.and_then(|message| MessageFacts::of(message, None).payload);
+        // `Payload::Cause` marks a message that passes on a client's write.
+        let carries_write = payload == Some(Payload::Cause);
+        if carries_write {
+            activity.writes += 1;
+        }
+        activity.actors.extend(record.who);
+        activity.targets.insert(target);
+    }
+
+    /// Returns the hidden error that `switch` is meant to prevent, if this run has it.
+    pub fn hidden_error(&self, switch: Switch) -> Option<Regression> {
         let property = match switch {
             IDEMPOTENCY => repeated_work::KIND.property,
             "monotonic_clock" | "inbox_first" => false_suspicion::KIND.property,
-            "reconnect" => return (!self.false_deaths.is_empty()).then_some(Worse::StaysSplit),
+            "reconnect" if !self.false_deaths.is_empty() => return Some(Regression::StaysSplit),
             _ => return None,
         };
-        self.reported.contains(property).then_some(Worse::Reports(property))
+        self.reported.contains(property).then_some(Regression::Reports(property))
     }
 
-    /// Returns the harm that this run has and `other` lacks, as far as `switch` is meant to prevent it.
-    pub fn worse_than(&self, other: &Run, switch: Switch, is_asked: bool) -> Option<Worse> {
-        let needs_margin = !is_asked && !other.harm.kinds().is_empty();
-        let found = self.harm.worse_than(&other.harm).find_map(|harm| match harm {
-            // A mechanism that only changes the timing hides a violation by chance.
-            Harm::Unsafe(_) => {
-                (protects_safety(switch) && !other.harm.is_unsafe()).then_some(Worse::Unsafe)
+    /// Returns a harm that this run has and `other` lacks, of a kind that `switch` is meant to
+    /// prevent.
+    ///
+    /// If `other` is harmed too, a rise in bad requests must be large, unless the user has asked
+    /// about the mechanism (`is_requested`).
+    pub fn worse_than(
+        &self,
+        other: &Run,
+        switch: Switch,
+        is_requested: bool,
+    ) -> Option<Regression> {
+        let is_safety_mechanism = protects_safety(switch);
+        let needs_margin = !is_requested && !other.harm.kinds().is_empty();
+        let regression = self.harm.worse_than(&other.harm).find_map(|harm| match harm {
+            Harm::Unsafe(_) if is_safety_mechanism && !other.harm.is_unsafe() => {
+                Some(Regression::Unsafe)
             }
-            Harm::Stalled(property) => Some(Worse::Reports(property)),
-            _ if protects_safety(switch) => None,
-            _ => {
-                // These include the failed requests, so a run is not worse for serving them late.
-                let [before, after] =
-                    [other, self].map(|it| it.harm.amount(harm, HarmLog::WHOLE_RUN));
-                let [from, to] = [other, self].map(|it| it.harm.count_ended(harm));
-                let margin = if needs_margin { before / 2 + FAILURES_MIN } else { 0 };
-                let is_clear = harm.is_worse(before, after, margin);
-                (is_clear && to > from).then_some(Worse::Requests { harm, from, to })
-            }
+            // Ignore any other safety violation. Either both runs are unsafe, or the mechanism only
+            // changes the timing, and so avoids the violation by chance.
+            Harm::Unsafe(_) => None,
+            Harm::Stalled(property) => Some(Regression::Reports(property)),
+            // A safety mechanism is not meant to prevent failed or slow requests.
+            _ if is_safety_mechanism => None,
+            _ => self.request_regression(other, harm, needs_margin),
         });
-        found.or(self.hidden_error(switch).filter(|_| other.hidden_error(switch).is_none()))
+        if regression.is_some() {
+            return regression;
+        }
+
+        // Clients saw no relevant difference, so look for a hidden error that only this run has.
+        if other.hidden_error(switch).is_some() { None } else { self.hidden_error(switch) }
+    }
+
+    /// Returns the rise in requests with `harm` from `other` to this run, if it is clear.
+    fn request_regression(
+        &self,
+        other: &Run,
+        harm: Harm,
+        needs_margin: bool,
+    ) -> Option<Regression> {
+        // An amount of slow or partial requests includes the failed ones. So a run does not count
+        // as worse for serving late a request that `other` failed.
+        let other_amount = other.harm.amount(harm, HarmLog::WHOLE_RUN);
+        let amount = self.harm.amount(harm, HarmLog::WHOLE_RUN);
+        // With a margin, the rise must be at least half of the other amount, plus a fixed minimum.
+        let margin = if needs_margin { other_amount / 2 + FAILURES_MIN } else { 0 };
+        let is_clear = harm.is_worse(other_amount, amount, margin);
+
+        // The report quotes these counts, so they must rise too.
+        let from = other.harm.count_ended(harm);
+        let to = self.harm.count_ended(harm);
+        (is_clear && to > from).then_some(Regression::Requests { harm, from, to })
     }
 }
 
-/// Returns the switch of the mechanism that acts in a record, and whom it acts against.
-fn act(record: &Record) -> Option<(Switch, Address)> {
-    let (by, against) = match record.what {
-        // The voters record their refusals too, which would count one election several times.
+/// Returns the action of a mechanism that a record shows, if any.
+fn intervention(record: &Record) -> Option<Intervention> {
+    let (mechanism, target) = match record.what {
+        // Count a failed pre-vote only at the candidate. The voters record their refusals too,
+        // which would count one election several times.
         EventKind::Noted(ProtocolEvent::Contained { by: "pre-vote", from })
             if record.who != Some(from) =>
         {
             return None;
         }
+        // In these events, `by` names the mechanism that acted.
         EventKind::Noted(ProtocolEvent::Contained { by, from }) => (by, from),
         EventKind::Client(ClientReport::Avoided { by, node, .. }) => (by, node),
         EventKind::Client(ClientReport::Spared { by, call }) => (by, call.client),
-        EventKind::Client(ClientReport::Judged { node, healthy: false, by }) => {
-            (mechanisms::catalogue::monitoring::of_probe(by)?, node)
+        // A monitor's probe found the node unhealthy.
+        EventKind::Client(ClientReport::Judged { node, healthy: false, by: probe }) => {
+            (mechanisms::catalogue::monitoring::of_probe(probe)?, node)
         }
         _ => return None,
     };
-    Some((mechanisms::find(by)?.switch?, against))
+    Some(Intervention { switch: mechanisms::find(mechanism)?.switch?, target })
 }

@@ -1,6 +1,18 @@
 //! Finds what the mechanisms of a cluster did in a run, and what saved a run that lacked one.
 //!
-//! What a mechanism did is counted in the trace. Whether that mattered is found by reruns.
+//! A *defence* is a fault-tolerance mechanism, such as fencing, which a *switch* turns on or off.
+//! What it did is counted in the trace. Whether that mattered is found by a rerun with its switch
+//! flipped. `services` does the same for a service graph.
+//!
+//! `find` returns one `Defence` for each line of the report, in two steps:
+//!
+//! 1. Each defence that is off is turned on in a rerun. If the rerun is no better, further reruns
+//!    look for the reason: another mechanism, or lucky timing.
+//! 2. Each defence that is on is turned off in a rerun, to see whether the run gets worse.
+//!
+//! A defence *leaves a record* if the trace shows it acting. It is *requested* if the scenario or
+//! the command line sets its switch. A *rule* is a step of the protocol itself that a switch can
+//! turn off.
 
 mod measurement;
 pub(super) mod services;
@@ -8,7 +20,7 @@ pub(super) mod services;
 mod tests;
 mod wording;
 
-use measurement::{Acts, Run, Worse};
+use measurement::{Activity, Regression, Run};
 
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::scenario::build_simulation::{self, journal, world};
@@ -21,161 +33,35 @@ use crate::sim::{TraceLevel, TraceSink};
 /// The number of other seeds with which a run that lacks a defence is tried.
 const OTHER_SEEDS: u64 = 5;
 
+/// The name of a mechanism's switch, such as `fencing`.
 type Switch = &'static str;
 
 const IDEMPOTENCY: Switch = "idempotency";
 
-/// Why a run did not suffer from a missing defence.
-#[derive(Debug)]
-pub(super) enum Saviour {
-    /// Without this other mechanism it suffers, unless the missing one is back.
-    Mechanism(Switch, Option<Acts>, Worse),
-    /// With this seed it suffers, unless the missing one is back.
-    Timing(u64, Worse),
-    /// It does not suffer with other seeds either. With the mechanism, this is what it does.
-    NotNeeded(Option<Acts>),
-}
-
+/// What the report has to say about one mechanism.
 #[derive(Debug)]
 pub(super) enum Defence {
-    On {
-        switch: Switch,
-        acts: Option<Acts>,
-        without: Option<Worse>,
-    },
+    /// It is on, and it acted or the run is worse `without` it.
+    On { switch: Switch, activity: Option<Activity>, without: Option<Regression> },
     /// It is on, but has left no record, and the run does not need it.
     Idle(Switch),
     /// It is on, but has left no record, and the run is unsafe whether it is on or off.
-    Unavailing(Switch),
-    Off(Switch, Saviour),
-    /// It is off, and the run is worse for it. The acts are those of a rerun with it.
-    Lacking(Switch, Option<Acts>, Worse),
+    Ineffective(Switch),
+    /// It is off, but the run is no worse for it.
+    Off(Switch, WhyUnharmed),
+    /// It is off, and the run is worse for it. The activity is that of a rerun with it.
+    Lacking(Switch, Option<Activity>, Regression),
 }
 
-/// Returns whether a mechanism is part of the protocol, unlike the retries that every client has.
-fn is_of_protocol(switch: Switch) -> bool {
-    let is_near = Change::Switch { switch, on: false }.distance() == 0 || switch == "read_index";
-    is_near && mechanisms::of_switch(switch).is_some()
-}
-
-fn protects_safety(switch: Switch) -> bool {
-    mechanisms::safety_role(switch) == SafetyRole::Protects
-}
-
-fn switches(scenario: &Scenario) -> Vec<(Switch, bool)> {
-    world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing)).scene().switches
-}
-
-struct Search<'a> {
-    session: &'a Session,
-    /// The settings that the command line names.
-    named: &'a [&'a str],
-    scenario: Scenario,
-    run: Run,
-    /// The mechanisms that are on at the end of the run, and those that are off.
-    states: Vec<(Switch, bool)>,
-}
-
-impl Search<'_> {
-    fn rerun(&self, changes: &[(Switch, bool)], seed: u64, keep: TraceLevel) -> Option<Run> {
-        let apply = |scenario, &(switch, on): &(Switch, bool)| {
-            Change::Switch { switch, on }.apply(&scenario)
-        };
-        let changed = changes.iter().try_fold(self.scenario.clone(), apply)?;
-        Some(Run::of(
-            &changed,
-            Trial::with(&changed, seed, journal(&changed), keep),
-            self.session.clock(),
-        ))
-    }
-
-    /// Returns whether the user has singled a mechanism out, and so wants to know what it did.
-    fn is_set(&self, switch: Switch) -> bool {
-        self.scenario.switches.iter().any(|it| it.switch == switch)
-            || self.named.iter().any(|it| same_name(switch, mechanisms::setting_id(it)))
-    }
-
-    /// Tells of a mechanism that has acted, or that leaves no record and was needed.
-    fn of_present(&self, switch: Switch, is_full: bool) -> Option<Defence> {
-        mechanisms::of_switch(switch)?;
-        let acts = self.run.acts.get(&switch).cloned();
-        let is_set = self.is_set(switch);
-        let is_wanted = is_full || is_set;
-        // One that records its acts can also work without any, as a signature does by preventing a forgery.
-        let may_have_worked = acts.is_some() || is_set || is_of_protocol(switch);
-        // What held is beside the point in the short report of a violation.
-        if !may_have_worked || !is_wanted && self.run.harm.is_unsafe() {
-            return None;
-        }
-        let rerun = self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones);
-        let without = rerun.as_ref().and_then(|run| run.worse_than(&self.run, switch, is_set));
-        if acts.is_none() && without.is_none() {
-            let harm = rerun?.harm;
-            if harm.is_unsafe() && self.run.harm.is_unsafe() {
-                return is_set.then_some(Defence::Unavailing(switch));
-            }
-            let is_idle = !harm.is_unsafe() && harm.worse_than(&self.run.harm).next().is_none();
-            return (is_idle && is_set).then_some(Defence::Idle(switch));
-        }
-        // Idempotency keys catch a retry in nearly every outage.
-        let is_routine = switch == IDEMPOTENCY && without != Some(Worse::Unsafe);
-        let is_told = is_wanted || without.is_some() && !is_routine;
-        is_told.then_some(Defence::On { switch, acts, without })
-    }
-
-    fn of_missing(&self, switch: Switch) -> Option<Defence> {
-        let with = self.rerun(&[(switch, true)], self.session.seed(), TraceLevel::Everything)?;
-        let Some(worse) = self.run.worse_than(&with, switch, self.is_set(switch)) else {
-            // Nothing saved a run that has the kind of harm which the mechanism is there to reduce.
-            let has_suffered = self.run.harm.is_unsafe()
-                || self.run.hidden_error(switch).is_some()
-                || self.run.harm.worse_than(&with.harm).any(|harm| harm != Harm::Slow)
-                || !protects_safety(switch) && !self.run.harm.kinds().is_empty();
-            return (!has_suffered).then(|| Defence::Off(switch, self.saviour(switch, &with)));
-        };
-        // The explanation itself names a rule that is off.
-        mechanisms::of_switch(switch)?;
-        Some(Defence::Lacking(switch, with.acts.get(&switch).cloned(), worse))
-    }
-
-    fn saviour(&self, missing: Switch, with: &Run) -> Saviour {
-        let own = self.session.seed();
-        let suffers = |others: &[(Switch, bool)], seed| {
-            let without = self.rerun(others, seed, TraceLevel::Milestones)?;
-            without.worse_than(&self.run, missing, self.is_set(missing))?;
-            let with =
-                self.rerun(&[others, &[(missing, true)]].concat(), seed, TraceLevel::Milestones)?;
-            without.worse_than(&with, missing, self.is_set(missing))
-        };
-
-        let mut others = self.states.iter().filter(|it| it.1 && is_of_protocol(it.0));
-        let mechanism = others.find_map(|&(other, _)| {
-            let worse = suffers(&[(other, false)], own)?;
-            Some(Saviour::Mechanism(other, self.run.acts.get(&other).cloned(), worse))
-        });
-        let mut seeds = (1..=OTHER_SEEDS).map(|it| own.wrapping_add(it));
-        let timing = || seeds.find_map(|seed| Some(Saviour::Timing(seed, suffers(&[], seed)?)));
-        mechanism
-            .or_else(timing)
-            .unwrap_or_else(|| Saviour::NotNeeded(with.acts.get(&missing).cloned()))
-    }
-
-    /// Lists the mechanisms and rules that the scenario has turned off.
-    fn missing(&self) -> Vec<Switch> {
-        let usual = Scenario {
-            protocol: (self.scenario.protocol.entry().make)(),
-            switches: Vec::new(),
-            faults: Vec::new(),
-            expect: Vec::new(),
-            ..self.scenario.clone()
-        };
-        let defaults = if usual.check().is_ok() { switches(&usual) } else { Vec::new() };
-        let off = self.states.iter().filter(|it| !it.1).map(|it| it.0);
-        off.filter(|it| self.is_set(it) || defaults.contains(&(it, true)))
-            .filter(|it| mechanisms::of_switch(it).is_some() || rules::describe(it).is_some())
-            .filter(|it| !matches!(mechanisms::safety_role(it), SafetyRole::Weakens(_)))
-            .collect()
-    }
+/// Why a run did not suffer from a missing defence.
+#[derive(Debug)]
+pub(super) enum WhyUnharmed {
+    /// Another mechanism made up for it. The run is worse if both are off.
+    Mechanism(Switch, Option<Activity>, Regression),
+    /// The timing was favourable. With this other seed, the run is worse without the defence.
+    Timing(u64, Regression),
+    /// Other seeds do not need the defence either. The activity is that of a rerun with it.
+    NotNeeded(Option<Activity>),
 }
 
 impl Defence {
@@ -186,37 +72,259 @@ impl Defence {
             _ => None,
         }
     }
+
+    /// Returns whether this line credits `switch` with making up for a missing defence.
+    fn credits(&self, switch: Switch) -> bool {
+        matches!(self, Defence::Off(_, WhyUnharmed::Mechanism(other, ..)) if *other == switch)
+    }
 }
 
-/// Lists the defences that are worth a line. Unless `is_full`, one that is on must have mattered, or be
-/// among the settings that the command line has `named`.
+/// Lists the defences that are worth a line. Unless `is_full`, one that is on must have mattered,
+/// or be among the settings that the command line has `named`.
 pub(super) fn find(session: &Session, named: &[&str], is_full: bool) -> Vec<Defence> {
     if session.scenario().services().is_some() {
         return Vec::new();
     }
-    let scenario = as_written(session);
-    let trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
-    let run = Run::of(&scenario, trial, session.clock());
-    let mut states = session.scene().switches;
-    // The simulator lists some switches only while a fault makes them matter.
-    for switch in build_simulation::switches(&scenario) {
-        let mut planned = scenario.switches.iter().filter(|it| it.switch == switch);
-        if states.iter().all(|it| it.0 != switch) {
-            states.extend(planned.next_back().map(|it| (switch, it.on)));
-        }
-    }
-    let search = Search { session, named, scenario, run, states };
-    let is_tested = !session.faults().is_empty() || session.scenario().is_scripted();
-    let mut found: Vec<_> =
-        search.missing().into_iter().filter_map(|it| search.of_missing(it)).collect();
+    let search = Search::new(session, named);
+    let mut defences: Vec<Defence> =
+        search.missing().into_iter().filter_map(|switch| search.assess_missing(switch)).collect();
 
-    let on = search.states.iter().filter(|it| it.1).map(|it| it.0);
-    let others = search.run.acts.keys().copied().filter(|it| !search.states.contains(&(it, true)));
-    for switch in on.chain(others).filter(|it| is_tested || search.is_set(it)) {
-        let is_told = |it: &Defence| matches!(it, Defence::Off(_, Saviour::Mechanism(other, ..)) if *other == switch);
-        if !found.iter().any(is_told) {
-            found.extend(search.of_present(switch, is_full));
+    // Without faults, mention only requested defences. Skip one that a line already credits.
+    let has_faults = !session.faults().is_empty() || session.scenario().is_scripted();
+    for switch in search.present() {
+        let is_relevant = has_faults || search.is_requested(switch);
+        let is_credited = defences.iter().any(|defence| defence.credits(switch));
+        if is_relevant && !is_credited {
+            defences.extend(search.assess_present(switch, is_full));
         }
     }
-    found
+    defences
+}
+
+/// A run, and what is needed to rerun it with other switches.
+struct Search<'a> {
+    session: &'a Session,
+    /// The settings that the command line names.
+    named: &'a [&'a str],
+    scenario: Scenario,
+    run: Run,
+    /// Whether each switch is on at the end of the run.
+    states: Vec<(Switch, bool)>,
+}
+
+impl<'a> Search<'a> {
+    fn new(session: &'a Session, named: &'a [&'a str]) -> Search<'a> {
+        let scenario = as_written(session);
+        let trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
+        let run = Run::of(&scenario, trial, session.clock());
+        let states = final_switch_states(session, &scenario);
+        Search { session, named, scenario, run, states }
+    }
+
+    /// Lists the mechanisms and protocol rules that are off, although they are on by default or
+    /// were requested. Leaves out a switch that would weaken a guarantee if it were on.
+    fn missing(&self) -> Vec<Switch> {
+        let defaults = default_switch_states(&self.scenario);
+        let mut missing = Vec::new();
+        for &(switch, is_on) in &self.states {
+            let is_on_by_default = defaults.contains(&(switch, true));
+            let was_turned_off = !is_on && (is_on_by_default || self.is_requested(switch));
+            let is_mechanism_or_rule = is_mechanism(switch) || rules::describe(switch).is_some();
+            let weakens_safety = matches!(mechanisms::safety_role(switch), SafetyRole::Weakens(_));
+            if was_turned_off && is_mechanism_or_rule && !weakens_safety {
+                missing.push(switch);
+            }
+        }
+        missing
+    }
+
+    /// Lists the switches that are on at the end of the run, and then any others that acted.
+    fn present(&self) -> Vec<Switch> {
+        let mut switches: Vec<Switch> = self.enabled().collect();
+        for &switch in self.run.activity.keys() {
+            if !switches.contains(&switch) {
+                switches.push(switch);
+            }
+        }
+        switches
+    }
+
+    fn enabled(&self) -> impl Iterator<Item = Switch> {
+        self.states.iter().filter(|(_, is_on)| *is_on).map(|(switch, _)| *switch)
+    }
+
+    /// Returns whether the scenario or the command line sets a switch. If so, the user wants to
+    /// know what the mechanism did.
+    fn is_requested(&self, switch: Switch) -> bool {
+        self.scenario.switches.iter().any(|planned| planned.switch == switch)
+            || self.named.iter().any(|name| same_name(switch, mechanisms::setting_id(name)))
+    }
+
+    /// Reruns without a mechanism that is on. Returns `None` if it is not worth a line.
+    fn assess_present(&self, switch: Switch, is_full: bool) -> Option<Defence> {
+        if !is_mechanism(switch) {
+            return None;
+        }
+        let activity = self.run.activity.get(&switch).cloned();
+        let is_requested = self.is_requested(switch);
+        let is_wanted = is_full || is_requested;
+
+        // A mechanism can work without leaving a record, as a signature does by preventing a
+        // forgery.
+        let may_have_worked = activity.is_some() || is_requested || is_part_of_protocol(switch);
+        // The short report of a safety violation leaves out the defences that worked.
+        let is_off_topic = !is_wanted && self.run.harm.is_unsafe();
+        if !may_have_worked || is_off_topic {
+            return None;
+        }
+
+        let rerun = self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones);
+        let without =
+            rerun.as_ref().and_then(|rerun| rerun.worse_than(&self.run, switch, is_requested));
+        // The mechanism neither acted nor mattered. Say so only if the user asked about it.
+        if activity.is_none() && without.is_none() {
+            return if is_requested { self.assess_inactive(switch, &rerun?) } else { None };
+        }
+
+        // Idempotency keys catch a retry in nearly every outage, so that alone is not worth a line.
+        // It is if the run would be unsafe without them.
+        let is_routine = switch == IDEMPOTENCY && without != Some(Regression::Unsafe);
+        let has_mattered = without.is_some() && !is_routine;
+        (is_wanted || has_mattered).then_some(Defence::On { switch, activity, without })
+    }
+
+    /// Classifies a mechanism that is on, but left no record and prevented none of the harm that it
+    /// is meant for. `without` is the rerun with it off. Returns `None` if the rerun is worse in
+    /// some other way, since the mechanism is then neither idle nor ineffective.
+    fn assess_inactive(&self, switch: Switch, without: &Run) -> Option<Defence> {
+        if without.harm.is_unsafe() {
+            return self.run.harm.is_unsafe().then_some(Defence::Ineffective(switch));
+        }
+        let is_no_worse = without.harm.worse_than(&self.run.harm).next().is_none();
+        is_no_worse.then_some(Defence::Idle(switch))
+    }
+
+    /// Reruns with a mechanism or rule that is off. Returns `None` if it is not worth a line.
+    fn assess_missing(&self, switch: Switch) -> Option<Defence> {
+        let with = self.rerun(&[(switch, true)], self.session.seed(), TraceLevel::Everything)?;
+        if let Some(regression) = self.run.worse_than(&with, switch, self.is_requested(switch)) {
+            // A rule that is off needs no line, because the explanation already names it.
+            if !is_mechanism(switch) {
+                return None;
+            }
+            let activity = with.activity.get(&switch).cloned();
+            return Some(Defence::Lacking(switch, activity, regression));
+        }
+
+        // The defence would not clearly have helped. What remains is to say why the run was
+        // unharmed, so write no line if it did suffer: it is unsafe, has the error that the defence
+        // prevents, is worse than the rerun in more than latency, or has any harm while lacking a
+        // defence that is not about safety.
+        let harm = &self.run.harm;
+        let has_suffered = harm.is_unsafe()
+            || self.run.hidden_error(switch).is_some()
+            || harm.worse_than(&with.harm).any(|kind| kind != Harm::Slow)
+            || (!protects_safety(switch) && !harm.kinds().is_empty());
+        if has_suffered {
+            return None;
+        }
+        Some(Defence::Off(switch, self.why_unharmed(switch, &with)))
+    }
+
+    /// Searches for a run that does need the `missing` defence: first by turning off each other
+    /// mechanism, and then with other seeds. `with` is the rerun that has the defence.
+    fn why_unharmed(&self, missing: Switch, with: &Run) -> WhyUnharmed {
+        let seed = self.session.seed();
+        for other in self.enabled().filter(|other| is_part_of_protocol(other)) {
+            if let Some(regression) = self.harm_prevented_by(missing, &[(other, false)], seed) {
+                let activity = self.run.activity.get(&other).cloned();
+                return WhyUnharmed::Mechanism(other, activity, regression);
+            }
+        }
+        for offset in 1..=OTHER_SEEDS {
+            let other_seed = seed.wrapping_add(offset);
+            if let Some(regression) = self.harm_prevented_by(missing, &[], other_seed) {
+                return WhyUnharmed::Timing(other_seed, regression);
+            }
+        }
+        WhyUnharmed::NotNeeded(with.activity.get(&missing).cloned())
+    }
+
+    /// Reruns with `changes` and `seed`. If that is worse than the original run, returns the harm
+    /// that the `missing` defence would prevent there.
+    fn harm_prevented_by(
+        &self,
+        missing: Switch,
+        changes: &[(Switch, bool)],
+        seed: u64,
+    ) -> Option<Regression> {
+        let is_requested = self.is_requested(missing);
+        let without = self.rerun(changes, seed, TraceLevel::Milestones)?;
+        let is_worse_than_original = without.worse_than(&self.run, missing, is_requested).is_some();
+        if !is_worse_than_original {
+            return None;
+        }
+
+        let changes_and_defence = [changes, &[(missing, true)]].concat();
+        let with = self.rerun(&changes_and_defence, seed, TraceLevel::Milestones)?;
+        without.worse_than(&with, missing, is_requested)
+    }
+
+    /// Reruns the scenario with some switches set. Returns `None` if one of them cannot be set.
+    fn rerun(&self, changes: &[(Switch, bool)], seed: u64, level: TraceLevel) -> Option<Run> {
+        let mut scenario = self.scenario.clone();
+        for &(switch, on) in changes {
+            scenario = Change::Switch { switch, on }.apply(&scenario)?;
+        }
+        let trial = Trial::with(&scenario, seed, journal(&scenario), level);
+        Some(Run::of(&scenario, trial, self.session.clock()))
+    }
+}
+
+/// Returns each switch, and whether it is on at the end of the run.
+fn final_switch_states(session: &Session, scenario: &Scenario) -> Vec<(Switch, bool)> {
+    let mut states = session.scene().switches;
+    // The simulator lists some switches only while a fault makes them matter. Take the state of
+    // those from the scenario's last setting.
+    for switch in build_simulation::switches(scenario) {
+        let is_listed = states.iter().any(|(listed, _)| *listed == switch);
+        let last_setting = scenario.switches.iter().rfind(|planned| planned.switch == switch);
+        if !is_listed && let Some(setting) = last_setting {
+            states.push((switch, setting.on));
+        }
+    }
+    states
+}
+
+/// Returns the switches as they would be with the protocol's default settings, or none if those
+/// settings make the scenario invalid.
+fn default_switch_states(scenario: &Scenario) -> Vec<(Switch, bool)> {
+    let with_defaults = Scenario {
+        protocol: (scenario.protocol.entry().make)(),
+        switches: Vec::new(),
+        faults: Vec::new(),
+        expect: Vec::new(),
+        ..scenario.clone()
+    };
+    if with_defaults.check().is_err() {
+        return Vec::new();
+    }
+    world(&with_defaults, 0, &mut TraceSink::new(TraceLevel::Nothing)).scene().switches
+}
+
+fn is_mechanism(switch: Switch) -> bool {
+    mechanisms::of_switch(switch).is_some()
+}
+
+/// Returns whether a mechanism is part of the protocol, unlike the retries that every client has.
+fn is_part_of_protocol(switch: Switch) -> bool {
+    // The distance from the protocol's core logic is 0 unless the mechanism is catalogued under
+    // clients, overload, data integrity or monitoring. `read_index` is catalogued under clients,
+    // but is part of the protocol.
+    let is_core_logic = Change::Switch { switch, on: false }.distance() == 0;
+    (is_core_logic || switch == "read_index") && is_mechanism(switch)
+}
+
+fn protects_safety(switch: Switch) -> bool {
+    mechanisms::safety_role(switch) == SafetyRole::Protects
 }

@@ -1,23 +1,32 @@
 //! Finds what the defences that a service graph configures did, and whether a rerun needs them.
+//!
+//! A *guard* is a kind of defence, such as a circuit breaker. A *site* is the dependency or the
+//! service on which one is set. The trace shows how often each guard acted at each site. The guard
+//! is then removed from its busiest sites with `--set` settings, and the scenario is rerun.
+//!
+//! This is the counterpart of the parent module for a *service graph*: a scenario of services that
+//! call each other. Each `Defence` prints as a line that says what the guard did, and how much
+//! worse the rerun is.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::ControlFlow;
 
+use itertools::Itertools;
+
 use crate::cli::output::text_layout::wrap_hanging;
-use crate::cli::protective_defaults::Loss;
+use crate::cli::protective_defaults::ProtectionEffect;
 use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::{Session, Trial};
-use crate::protocols::mesh::{NeedSpec, PartSpec};
-use crate::sim::collections::Sort;
+use crate::lab::{Scenario, Session, Trial};
+use crate::protocols::mesh::{NeedSpec, PartSpec, ResolvedService};
 use crate::sim::trace::CallLeg;
-use crate::sim::{CallEvent, CallFailure, EventKind, Instant, Record, TraceLevel};
+use crate::sim::{CallEvent, CallFailure, EventKind, Record, TraceLevel};
 
-/// The most places that one line names, and one rerun changes.
-const PLACES_MAX: usize = 3;
+/// The most sites that one line names, and one rerun changes.
+const SITES_MAX: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Guard {
@@ -33,39 +42,54 @@ pub(super) enum Guard {
     Optional,
 }
 
+/// How a guard appears in the report and in a scenario.
+struct Setting {
+    title: &'static str,
+    field: &'static str,
+    /// The value of the field that removes the guard. For a limit, it is a very loose one.
+    off: &'static str,
+}
+
 impl Guard {
-    /// Returns its title, its field, and the value of that field which removes it.
-    const fn setting(self) -> [&'static str; 3] {
-        match self {
-            Guard::Breaker => ["circuit breaker", "circuit_breaker", "None"],
-            Guard::Budget => ["retry budget", "retry_budget", "None"],
-            Guard::Deadline => ["deadline", "deadline", "None"],
-            Guard::Pool => ["bulkhead", "pool", "1024"],
-            Guard::Queue => ["load shedding", "queue", "100000"],
-            Guard::Timeout => ["timeout", "timeout", "1h"],
-            Guard::Retry => ["retry", "attempts", "1"],
-            Guard::Hedge => ["hedging", "hedge", "None"],
-            Guard::Fallback => ["fallback", "fallback", "None"],
-            Guard::Optional => ["optional dependency", "optional", "false"],
-        }
+    const fn setting(self) -> Setting {
+        let (title, field, off) = match self {
+            Guard::Breaker => ("circuit breaker", "circuit_breaker", "None"),
+            Guard::Budget => ("retry budget", "retry_budget", "None"),
+            Guard::Deadline => ("deadline", "deadline", "None"),
+            Guard::Pool => ("bulkhead", "pool", "1024"),
+            Guard::Queue => ("load shedding", "queue", "100000"),
+            Guard::Timeout => ("timeout", "timeout", "1h"),
+            Guard::Retry => ("retry", "attempts", "1"),
+            Guard::Hedge => ("hedging", "hedge", "None"),
+            Guard::Fallback => ("fallback", "fallback", "None"),
+            Guard::Optional => ("optional dependency", "optional", "false"),
+        };
+        Setting { title, field, off }
     }
 }
 
 /// The dependency on which a defence is set. A queue is the callee's own, so it has no caller.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct Site {
     caller: Option<String>,
     callee: String,
 }
 
-impl Place {
-    fn field(&self, guard: Guard) -> String {
-        let caller = self.caller.as_ref().map(|it| format!("{it}.")).unwrap_or_default();
-        format!("{caller}{}.{}", self.callee, guard.setting()[1])
+impl Site {
+    /// Returns the name of the guard's setting at this site, such as `api.db.timeout`.
+    fn setting_name(&self, guard: Guard) -> String {
+        let field = guard.setting().field;
+        match &self.caller {
+            Some(caller) => format!("{caller}.{}.{field}", self.callee),
+            None => format!("{}.{field}", self.callee),
+        }
     }
 
-    fn deed(&self, guard: Guard, count: u64) -> String {
-        let (caller, callee) = (self.caller.as_deref().unwrap_or_default(), &self.callee);
+    /// Says what the guard did to `count` calls at this site. A guard that can work without leaving
+    /// a record has a wording without a number, for a `count` of 0.
+    fn describe_action(&self, guard: Guard, count: u64) -> String {
+        let caller = self.caller.as_deref().unwrap_or_default();
+        let callee = &self.callee;
         let calls = english::count(count, "call");
         match guard {
             Guard::Breaker if count == 0 => {
@@ -76,7 +100,6 @@ impl Place {
             }
             Guard::Budget if count == 0 => format!("{caller} limits its retries to {callee}"),
             Guard::Budget => format!("{caller} sent {calls} fewer to {callee}"),
-
             Guard::Deadline if count == 0 => {
                 format!("{callee} drops the calls that {caller} no longer waits for")
             }
@@ -96,135 +119,221 @@ impl Place {
     }
 }
 
-/// One kind of defence, wherever it acted most. The same defence at several layers is removed from all
-/// at once, because each could make up for the others.
+/// One kind of defence, wherever it acted most. The same defence at several layers is removed from
+/// all at once, because each could make up for the others.
 pub(in crate::cli) struct Defence {
     pub(super) guard: Guard,
-    pub(super) acts: Vec<(Place, u64)>,
-    pub(super) without: Option<Loss>,
+    /// The busiest sites, each with the number of times that the guard acted there.
+    pub(super) sites: Vec<(Site, u64)>,
+    /// How much worse a rerun without the guard is, if it is worse.
+    pub(super) without: Option<ProtectionEffect>,
+}
+
+/// The number of times that each guard acted at each site.
+type Tally = BTreeMap<Guard, BTreeMap<Site, u64>>;
+
+/// Lists the defences without which the run is worse. Also lists a defence that acted, if the
+/// command line sets it. `named` has the names of the command line's settings.
+pub(in crate::cli) fn find(session: &Session, named: &[&str]) -> Vec<Defence> {
+    let Some(graph) = session.scenario().service_graph() else { return Vec::new() };
+    let mut tally = Tally::new();
+    let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
+    trial.run(session.clock(), |record, _| {
+        observe(&graph, record, &mut tally);
+        ControlFlow::Continue(())
+    });
+
+    tally
+        .into_iter()
+        .filter_map(|(guard, sites)| Defence::measure(session, &graph, guard, sites))
+        .filter(|defence| defence.without.is_some() || defence.has_acted_as_named(named))
+        .collect()
 }
 
 impl Defence {
-    fn removal(&self) -> Vec<String> {
-        let value = self.guard.setting()[2];
-        self.acts.iter().map(|it| format!("{}={value}", it.0.field(self.guard))).collect()
+    /// Reruns without the guard at its busiest sites. Returns `None` for a retry budget that cannot
+    /// be removed.
+    fn measure(
+        session: &Session,
+        graph: &ServiceGraph,
+        guard: Guard,
+        counts: BTreeMap<Site, u64>,
+    ) -> Option<Defence> {
+        let mut sites = Vec::from_iter(counts);
+        sites.sort_by_key(|(_, count)| Reverse(*count));
+        sites.truncate(SITES_MAX);
+        let mut defence = Defence { guard, sites, without: None };
+
+        let removal = defence.removal_settings().join(", ");
+        if guard == Guard::Budget {
+            let unbudgeted = with_settings(session.scenario(), &removal).ok()?;
+            defence.count_saved_calls(session, graph, &unbudgeted);
+        }
+        defence.without = ProtectionEffect::of(session, &removal);
+        Some(defence)
+    }
+
+    /// Counts the calls that retry budgets saved. Only a rerun shows them, because they leave no
+    /// record.
+    fn count_saved_calls(
+        &mut self,
+        session: &Session,
+        graph: &ServiceGraph,
+        unbudgeted: &Scenario,
+    ) {
+        let with_budget = count_calls(session, graph, session.scenario());
+        let without_budget = count_calls(session, graph, unbudgeted);
+        for (site, saved) in &mut self.sites {
+            let calls_with = with_budget.get(site).copied().unwrap_or(0);
+            let calls_without = without_budget.get(site).copied().unwrap_or(0);
+            *saved = calls_without.saturating_sub(calls_with);
+        }
+    }
+
+    /// Returns whether the guard acted at a site whose setting is among those `named`.
+    fn has_acted_as_named(&self, named: &[&str]) -> bool {
+        self.sites.iter().any(|(site, count)| {
+            *count > 0 && named.contains(&site.setting_name(self.guard).as_str())
+        })
+    }
+
+    /// Returns the `--set` settings that remove the guard from its sites.
+    fn removal_settings(&self) -> Vec<String> {
+        let off = self.guard.setting().off;
+        self.sites
+            .iter()
+            .map(|(site, _)| format!("{}={off}", site.setting_name(self.guard)))
+            .collect()
     }
 }
 
-type Acts = BTreeMap<Guard, BTreeMap<Place, u64>>;
+/// Adds to the tally what a record shows of the guards.
+fn observe(graph: &ServiceGraph, record: &Record, tally: &mut Tally) {
+    let EventKind::Call(event) = record.what else { return };
+    let (CallEvent::Failed { service, .. }
+    | CallEvent::Hedged { service }
+    | CallEvent::FellBack { from: service, .. }
+    | CallEvent::Skipped { service }) = event
+    else {
+        return;
+    };
+    let Some(node) = record.who else { return };
+    let Some((caller, dependency_index)) = graph.caller_and_dependency(node, service) else {
+        return;
+    };
+    let Some(callee) = graph.of(service) else { return };
 
-/// Counts what a record shows of the defences. One that it may have set off gets an entry without a count.
-fn observe(graph: &ServiceGraph, record: &Record, acts: &mut Acts) -> Option<()> {
-    let EventKind::Call(event) = record.what else { return None };
-    let (service, own, why) = match event {
-        CallEvent::Failed { service, why, .. } => (service, None, Some(why)),
-        CallEvent::Hedged { service } => (service, Some(Guard::Hedge), None),
-        CallEvent::FellBack { from, .. } => (from, Some(Guard::Fallback), None),
-        CallEvent::Skipped { service } => (service, Some(Guard::Optional), None),
-        _ => return None,
-    };
-    let ((caller, index), callee) = (graph.dependency(record.who?, service)?, graph.of(service)?);
-    let mut add = |guard, has_acted: bool| {
-        let caller = (guard != Guard::Queue).then(|| caller.name.clone());
-        let place = Place { caller, callee: callee.name.clone() };
-        *acts.entry(guard).or_default().entry(place).or_default() += u64::from(has_acted);
-    };
-    own.inspect(|guard| add(*guard, true));
-    let (why, need, usual) = (why?, caller.need(index), NeedSpec::default());
-    match why {
-        CallFailure::PoolTimeout if need.pool < usual.pool => add(Guard::Pool, true),
-        CallFailure::Overloaded if callee.spec.queue < PartSpec::default().queue => {
-            add(Guard::Queue, true);
-        }
-        // How long users wait is no defence of the system.
-        CallFailure::Timeout if need.timeout < usual.timeout && !caller.is_outside() => {
-            add(Guard::Timeout, true);
-        }
+    let mut call = CallTally { tally, caller, callee };
+    match event {
+        CallEvent::Failed { why, .. } => call.observe_failure(why, caller.need(dependency_index)),
+        CallEvent::Hedged { .. } => call.count(Guard::Hedge),
+        CallEvent::FellBack { .. } => call.count(Guard::Fallback),
+        CallEvent::Skipped { .. } => call.count(Guard::Optional),
         _ => {}
     }
-    need.breaker.inspect(|_| add(Guard::Breaker, why == CallFailure::BreakerOpen));
-    need.deadline.inspect(|_| add(Guard::Deadline, why == CallFailure::Deadline));
-    if need.tries > 1 {
-        add(Guard::Retry, false);
-        need.budget.inspect(|_| add(Guard::Budget, false));
-    }
-    Some(())
 }
 
-/// Counts the calls on each dependency.
-fn calls(graph: &ServiceGraph, mut trial: Trial, end: Instant) -> BTreeMap<Place, u64> {
+/// Updates the tally for one call between two services.
+struct CallTally<'a> {
+    tally: &'a mut Tally,
+    caller: &'a ResolvedService,
+    callee: &'a ResolvedService,
+}
+
+impl CallTally<'_> {
+    fn observe_failure(&mut self, why: CallFailure, dependency: &NeedSpec) {
+        // A limit counts as a defence only if it is tighter than the default.
+        let default = NeedSpec::default();
+        match why {
+            CallFailure::PoolTimeout if dependency.pool < default.pool => self.count(Guard::Pool),
+            CallFailure::Overloaded if self.callee.spec.queue < PartSpec::default().queue => {
+                self.count(Guard::Queue);
+            }
+            // Skip the timeout of a traffic source: it models the patience of users, and is no
+            // defence of the system.
+            CallFailure::Timeout
+                if dependency.timeout < default.timeout && !self.caller.is_outside() =>
+            {
+                self.count(Guard::Timeout);
+            }
+            CallFailure::BreakerOpen if dependency.breaker.is_some() => self.count(Guard::Breaker),
+            CallFailure::Deadline if dependency.deadline.is_some() => self.count(Guard::Deadline),
+            _ => {}
+        }
+
+        // Any failure may trigger these guards without a trace record, so test them with a rerun.
+        if dependency.breaker.is_some() {
+            self.add_candidate(Guard::Breaker);
+        }
+        if dependency.deadline.is_some() {
+            self.add_candidate(Guard::Deadline);
+        }
+        if dependency.tries > 1 {
+            self.add_candidate(Guard::Retry);
+            if dependency.budget.is_some() {
+                self.add_candidate(Guard::Budget);
+            }
+        }
+    }
+
+    /// Records that the guard acted once.
+    fn count(&mut self, guard: Guard) {
+        *self.counter(guard) += 1;
+    }
+
+    /// Lists the guard for a rerun, without counting an action.
+    fn add_candidate(&mut self, guard: Guard) {
+        // Looking up the counter creates it with a count of 0.
+        self.counter(guard);
+    }
+
+    /// Returns the guard's count at this call's site, and creates it if needed.
+    fn counter(&mut self, guard: Guard) -> &mut u64 {
+        let caller = (guard != Guard::Queue).then(|| self.caller.name.clone());
+        let site = Site { caller, callee: self.callee.name.clone() };
+        self.tally.entry(guard).or_default().entry(site).or_default()
+    }
+}
+
+/// Runs `scenario` with the session's seed and length, and counts the calls on each dependency.
+fn count_calls(
+    session: &Session,
+    graph: &ServiceGraph,
+    scenario: &Scenario,
+) -> BTreeMap<Site, u64> {
     let mut counts = BTreeMap::<_, u64>::new();
-    trial.run(end, |record, _| {
+    let mut trial = Trial::new(scenario, session.seed(), TraceLevel::Everything);
+    trial.run(session.clock(), |record, _| {
         if let Some(CallLeg::Request(to, _)) = record.what.call_leg()
-            && let Some(ends) = record.who.and_then(|it| graph.index_of(it)).zip(graph.index_of(to))
+            && let Some(caller) = record.who.and_then(|from| graph.index_of(from))
+            && let Some(callee) = graph.index_of(to)
         {
-            *counts.entry(ends).or_default() += 1;
+            *counts.entry((caller, callee)).or_default() += 1;
         }
         ControlFlow::Continue(())
     });
+
     let name = |index: usize| graph.parts[index].name.clone();
     counts
         .into_iter()
         .map(|((caller, callee), count)| {
-            (Place { caller: Some(name(caller)), callee: name(callee) }, count)
+            (Site { caller: Some(name(caller)), callee: name(callee) }, count)
         })
         .collect()
 }
 
-/// Counts the calls that retry budgets saved. Only a rerun shows them, because they leave no record.
-fn count_saved_calls(session: &Session, graph: &ServiceGraph, budget: &mut Defence) -> Option<()> {
-    let changed = with_settings(session.scenario(), &budget.removal().join(", ")).ok()?;
-    let [with, without] = [session.scenario(), &changed].map(|it| {
-        calls(graph, Trial::new(it, session.seed(), TraceLevel::Everything), session.clock())
-    });
-    for (place, saved) in &mut budget.acts {
-        *saved = without.get(place).unwrap_or(&0).saturating_sub(*with.get(place).unwrap_or(&0));
-    }
-    Some(())
-}
-
-/// Lists the defences without which the run is worse, and those among the settings that the command
-/// line has `named` that acted.
-pub(in crate::cli) fn find(session: &Session, named: &[&str]) -> Vec<Defence> {
-    let Some(graph) = session.scenario().service_graph() else { return Vec::new() };
-    let mut all = Acts::new();
-    let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
-    trial.run(session.clock(), |record, _| {
-        observe(&graph, record, &mut all);
-        ControlFlow::Continue(())
-    });
-    let confirm = |(guard, places): (Guard, BTreeMap<Place, u64>)| {
-        let mut acts = Vec::from_iter(places);
-        acts.order_by_key(|it| Reverse(it.1));
-        acts.truncate(PLACES_MAX);
-        let mut defence = Defence { guard, acts, without: None };
-        if guard == Guard::Budget {
-            count_saved_calls(session, &graph, &mut defence)?;
-        }
-        let is_named = defence
-            .acts
-            .iter()
-            .any(|(place, count)| *count > 0 && named.contains(&place.field(guard).as_str()));
-        defence.without = Loss::of(session, &defence.removal().join(", "));
-        (is_named || defence.without.is_some()).then_some(defence)
-    };
-    all.into_iter().filter_map(confirm).collect()
-}
-
 impl fmt::Display for Defence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let deeds: Vec<_> =
-            self.acts.iter().map(|(place, count)| place.deed(self.guard, *count)).collect();
-        let rerun = self
-            .without
-            .as_ref()
-            .map(|it| format!(" With --set {}, {it}.", self.removal().join(" --set ")));
-        let text = format!(
-            "{}: {}.{}",
-            self.guard.setting()[0],
-            deeds.join("; "),
-            rerun.unwrap_or_default()
-        );
+        let actions = self
+            .sites
+            .iter()
+            .map(|(site, count)| site.describe_action(self.guard, *count))
+            .join("; ");
+        let mut text = format!("{}: {actions}.", self.guard.setting().title);
+        if let Some(loss) = &self.without {
+            let settings = self.removal_settings().join(" --set ");
+            text = format!("{text} With --set {settings}, {loss}.");
+        }
         f.write_str(&wrap_hanging("defence   ", &text))
     }
 }

@@ -1,8 +1,8 @@
 use std::collections::BTreeSet;
 
 use super::services::{self, Guard};
-use super::{Defence, Saviour, Worse, find, wording};
-use crate::cli::resolve_run_argument::given;
+use super::{Defence, Regression, WhyUnharmed, find, wording};
+use crate::cli::resolve_run_argument::read_source;
 use crate::lab::run_source::RunSource;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::{Session, read_scenario};
@@ -26,13 +26,14 @@ const BUSY: &str = r#"disk: (sync: Fixed("50ms")), workload: Register(rate_per_s
 fn fencing_reports_the_writes_that_it_refused() {
     let session = paused("fencing: true", BUSY);
     let found = find(&session, &[], false);
-    let Some(Defence::On { switch: "fencing", acts: Some(acts), without }) = found.first() else {
+    let Some(Defence::On { switch: "fencing", activity: Some(activity), without }) = found.first()
+    else {
         panic!("{found:?}")
     };
     let resumed = session.newest_records().take_while(|it| it.at.0 >= 2_000_000);
     let late = resumed.filter(|it| matches!(it.what, EventKind::Delivered { from: Address::Node(2), detail } if detail.kind.name == "Update" && detail.values[0] == 1));
-    assert!(acts.writes > 0 && matches!(without, Some(Worse::Unsafe)), "{found:?}");
-    assert_eq!(acts.writes, late.count() as u64);
+    assert!(activity.writes > 0 && matches!(without, Some(Regression::Unsafe)), "{found:?}");
+    assert_eq!(activity.writes, late.count() as u64);
 }
 
 #[test]
@@ -41,12 +42,15 @@ fn a_run_without_fencing_is_told_what_saved_it_only_if_it_was_saved() {
     assert!(
         matches!(
             found[..],
-            [Defence::Off("fencing", Saviour::Mechanism("check_lease", Some(_), _)), ..]
+            [Defence::Off("fencing", WhyUnharmed::Mechanism("check_lease", Some(_), _)), ..]
         ),
         "{found:?}"
     );
     let found = find(&paused("fencing: false", BUSY), &[], true);
-    assert!(matches!(found[0], Defence::Lacking("fencing", Some(_), Worse::Unsafe)), "{found:?}");
+    assert!(
+        matches!(found[0], Defence::Lacking("fencing", Some(_), Regression::Unsafe)),
+        "{found:?}"
+    );
 }
 
 /// For every switch, a built-in scenario or the fields of one in which its mechanism has work to do.
@@ -120,7 +124,7 @@ fn run(case: &str, settings: &str) -> Session {
     let scenario = if case.starts_with("protocol") {
         read_scenario("t", &format!(r#"Scenario(title: "t", {case})"#)).expect(case)
     } else {
-        let Ok(RunSource::Scenario(_, file)) = given(case) else { panic!("{case}") };
+        let Ok(RunSource::Scenario(_, file)) = read_source(case) else { panic!("{case}") };
         file.scenario
     };
     let scenario = with_settings(&scenario, settings).expect(settings);
@@ -144,17 +148,17 @@ fn every_mechanism_is_told_alike_from_both_sides() {
         let [on, off] =
             [true, false].map(|it| find(&run(case, &format!("{switch}={it}")), &[switch], false));
         let with = on.iter().find_map(|it| match it {
-            Defence::On { switch: own, acts, without } if *own == switch => {
-                Some((acts.as_ref(), *without))
+            Defence::On { switch: own, activity, without } if *own == switch => {
+                Some((activity.as_ref(), *without))
             }
-            Defence::Off(_, Saviour::Mechanism(own, acts, worse)) if *own == switch => {
-                Some((acts.as_ref(), Some(*worse)))
+            Defence::Off(_, WhyUnharmed::Mechanism(own, activity, worse)) if *own == switch => {
+                Some((activity.as_ref(), Some(*worse)))
             }
             Defence::Idle(own) if *own == switch => Some((None, None)),
             _ => None,
         });
-        let (acts, predicted) = with.unwrap_or_else(|| panic!("{switch}: {on:?}"));
-        assert!(wording::work(switch, acts).is_some(), "{switch}");
+        let (activity, predicted) = with.unwrap_or_else(|| panic!("{switch}: {on:?}"));
+        assert!(wording::describe_work(switch, activity).is_some(), "{switch}");
         let found = off.iter().find_map(|it| match it {
             Defence::Lacking(own, _, worse) if *own == switch => Some(*worse),
             _ => None,
@@ -173,13 +177,13 @@ fn pre_vote_counts_each_election_once() {
     let (_, case) = CASES.iter().find(|it| it.0 == ["pre_vote"]).expect("it has a case");
     let session = run(case, "pre_vote=true");
     let found = find(&session, &[], false);
-    let [Defence::On { acts: Some(acts), .. }] = &found[..] else { panic!("{found:?}") };
+    let [Defence::On { activity: Some(activity), .. }] = &found[..] else { panic!("{found:?}") };
     let timeouts = session.newest_records().filter(|it| {
         it.who == Some(Address::Node(3))
-            && it.at >= acts.first
+            && it.at >= activity.first
             && matches!(it.what, EventKind::Fired { .. })
     });
-    assert_eq!(acts.count, timeouts.count() as u64);
+    assert_eq!(activity.count, timeouts.count() as u64);
 }
 
 #[test]
@@ -198,7 +202,7 @@ fn a_service_graph_credits_the_defence_that_ended_a_retry_storm() {
     ] {
         let found = services::find(&run("mesh-retries", settings), &[]);
         let own = found.into_iter().find(|it| it.guard == guard).expect(settings);
-        assert!(own.acts.iter().all(|it| it.1 > 0), "{settings}");
+        assert!(own.sites.iter().all(|it| it.1 > 0), "{settings}");
         assert_eq!(
             own.without.expect(settings).without.failed(),
             levels.overall().whole_run.failed()

@@ -1,9 +1,15 @@
-//! The report's line for a defence.
+//! The report's line for a defence: a fault-tolerance mechanism, which is named by its switch.
+//!
+//! The line says what the mechanism did, and how a rerun with the switch flipped differs.
+//!
+//! A mechanism's `Activity` counts its actions in the trace, and `action_phrase` words them. A
+//! mechanism without such records is described by its `general_rule`. A `Regression` is the way in
+//! which the run without the mechanism is worse.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{Acts, Defence, OTHER_SEEDS, Saviour, Switch, Worse};
+use super::{Activity, Defence, OTHER_SEEDS, Regression, Switch, WhyUnharmed};
 use crate::cli::output::text_layout::wrap_hanging;
 use crate::english;
 use crate::lab::text::fault_descriptions::names;
@@ -14,47 +20,210 @@ use crate::sim::Address;
 
 /// The most nodes that are listed by name.
 const NAMED_MAX: usize = 3;
+/// The placeholder for the nodes or clients that a mechanism acted against.
+const TARGETS: &str = "{targets}";
 
-/// What a mechanism does each time that it acts: the verb, the noun that is counted, and the rest, in
-/// which `{}` stands for those whom it acts against. `None` if it leaves no record.
-#[rustfmt::skip]
-fn deed(switch: Switch) -> Option<[&'static str; 3]> {
-    Some(match switch {
-        "fencing" => ["refused", "message", "with an old epoch from {}"],
-        "check_lease" => ["refused", "request", "on finding that the lease had expired"],
-        "catch_up" => ["fetched newer data", "time", "from {} before serving as primary"],
-        "idempotency" => ["ignored", "duplicate", "from {}"],
-        "read_index" => ["refused", "read", "for which no majority confirmed the leader"],
-        "pre_vote" => ["held back", "election", "that no majority supported"],
-        "check_quorum" => ["stepped down", "time", "on hearing from no majority"],
-        "learn_by_quorum" => ["ignored", "report", "of a chosen value that no quorum had confirmed"],
-        "checksum" => ["discarded", "corrupt item", "from {}"],
-        "scrub" => ["found", "corrupt record", "on disk"],
-        "disk_watchdog" => ["shut down", "time", "because the disk did not respond"],
-        "staged_rollout" => ["became unhealthy", "time", "and so halted the rollout"],
-        "load_shedding" => ["rejected", "attempt", "at a full queue"],
-        
-        "deadlines" => ["dropped", "queued attempt", "whose client had given up"],
-        "retry_budget" => ["stopped retrying", "request", "because the budget was used up"],
-        "circuit_breaker" => ["held back or rerouted", "attempt", "while the breaker was open"],
-        "ejection" => ["routed", "attempt", "away from {}"],
-        "deep_check" | "synthetic" | "anomaly" => ["raised", "alert", "about {}"],
-        "read_repair" => ["replaced", "old value", "after a read"],
-        "wait_for_repair" => ["replaced", "old value", "before a read returned"],
-        "reconciliation" => ["fetched missed writes", "time", "from other replicas"],
-        "sloppy" => ["answered", "request", "without a full quorum"],
-        "ask_first" => ["raised", "timestamp", "above that of an earlier write"],
-        "death_certificates" => ["refused", "old value", "of a deleted key from {}"],
-        "update_signatures" => ["refused", "forged update", "from {}"],
-        "incarnation_signatures" => ["refused", "forged claim", "from {}"],
-        "suspicion" => ["dropped", "suspicion", "that {} refuted in time"],
-        "signatures" => ["refused", "order", "that {} had signed in two versions"],
-        _ => return None,
+/// What a mechanism does each time that it acts, as the parts of a sentence such as "n1 refused 3
+/// messages with an old epoch from n2".
+struct ActionPhrase {
+    verb: &'static str,
+    /// The singular noun for what is counted.
+    noun: &'static str,
+    /// The rest of the sentence. It may have the placeholder `TARGETS`.
+    ending: &'static str,
+}
+
+impl fmt::Display for Defence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&wrap_hanging("defence   ", &describe(self)))
+    }
+}
+
+fn describe(defence: &Defence) -> String {
+    match defence {
+        Defence::On { switch, activity, without } => {
+            let text =
+                format!("{}{}.", setting_title(switch), work_clause(switch, activity.as_ref()));
+            match without {
+                Some(regression) => {
+                    format!("{text} With --set {switch}=false, the run {regression}.")
+                }
+                None => text,
+            }
+        }
+        Defence::Idle(switch) => {
+            let title = setting_title(switch);
+            let rule = general_rule(switch).unwrap_or("no fault made it act");
+            format!("{title}: {rule}. This run is not clearly worse without it.")
+        }
+        Defence::Ineffective(switch) => {
+            let title = setting_title(switch);
+            let never_acted =
+                if action_phrase(switch).is_some() { " never acted, and" } else { "" };
+            format!(
+                "{title}{never_acted} does not prevent this. The run is unsafe with it and \
+                 without it."
+            )
+        }
+        Defence::Off(switch, why) => {
+            format!("{switch} is off, but {}.", describe_why_unharmed(switch, why))
+        }
+        Defence::Lacking(switch, activity, regression) => {
+            let improvement = regression.describe_better_run();
+            let text = format!("{switch} is off. A rerun with --set {switch}=true {improvement}.");
+            match describe_work(switch, activity.as_ref()) {
+                Some(work) => format!("{text} In that rerun, {work}."),
+                None => text,
+            }
+        }
+    }
+}
+
+fn describe_why_unharmed(missing: Switch, why: &WhyUnharmed) -> String {
+    let other_seeds = format!("Runs with {OTHER_SEEDS} other seeds do not need it either");
+    match why {
+        WhyUnharmed::Mechanism(other, activity, regression) => {
+            let how = work_clause(other, activity.as_ref());
+            format!("{other} saved the run{how}. With --set {other}=false, it {regression}")
+        }
+        WhyUnharmed::Timing(seed, regression) => {
+            format!("its timing saved the run. With --seed {seed}, it {regression}")
+        }
+        WhyUnharmed::NotNeeded(Some(activity)) => {
+            let work = describe_work(missing, Some(activity)).unwrap_or_default();
+            format!("what it stops did no measurable harm (with it, {work}). {other_seeds}")
+        }
+        WhyUnharmed::NotNeeded(None) => match action_phrase(missing) {
+            Some(ActionPhrase { verb: "refused", noun, .. }) => {
+                format!("this run has no {noun} that it would refuse. {other_seeds}")
+            }
+            _ => format!("this run does not need it. {other_seeds}"),
+        },
+    }
+}
+
+/// Says what a mechanism did, or else what it does in general.
+pub(super) fn describe_work(switch: Switch, activity: Option<&Activity>) -> Option<String> {
+    if let Some(activity) = activity
+        && let Some(text) = describe_activity(switch, activity)
+    {
+        return Some(text);
+    }
+    general_rule(switch).map(str::to_owned)
+}
+
+/// Like `describe_work`, but after a colon. Empty if there is nothing to say.
+fn work_clause(switch: Switch, activity: Option<&Activity>) -> String {
+    describe_work(switch, activity).map(|work| format!(": {work}")).unwrap_or_default()
+}
+
+fn describe_activity(switch: Switch, activity: &Activity) -> Option<String> {
+    let ActionPhrase { verb, noun, ending } = action_phrase(switch)?;
+    // Fencing refuses messages of any kind. If some were writes, count only those.
+    let counts_writes = switch == "fencing" && activity.writes > 0;
+    let count = if counts_writes { activity.writes } else { activity.count };
+    let noun = if counts_writes { "write" } else { noun };
+
+    let actors = list_addresses(&activity.actors);
+    let ending = ending.replace(TARGETS, &list_addresses(&activity.targets));
+    let amount = english::count(count, noun);
+    let seconds = activity.first.0 as f64 / 1e6;
+    Some(match count {
+        // Write "stepped down", and not "stepped down 1 time".
+        1 if noun == "time" => format!("{actors} {verb} {ending}, at {seconds:.1} s"),
+        1 => format!("{actors} {verb} {amount} {ending}, at {seconds:.1} s"),
+        _ => format!("{actors} {verb} {amount} {ending}, from {seconds:.1} s on"),
     })
 }
 
-/// Says what a mechanism does that has left no record.
-fn rule(switch: Switch) -> Option<&'static str> {
+/// Names a few nodes or clients, or counts them if they are many.
+fn list_addresses(addresses: &BTreeSet<Address>) -> String {
+    let addresses: Vec<Address> = addresses.iter().copied().collect();
+    // `names` would count many addresses as nodes, so count clients here.
+    if addresses.len() > NAMED_MAX && !addresses[0].is_node() {
+        return format!("{} clients", addresses.len());
+    }
+    names(&addresses, NAMED_MAX)
+}
+
+/// Describes the worse of the two runs.
+impl fmt::Display for Regression {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Regression::Unsafe => f.write_str("is unsafe"),
+            Regression::Reports(property) => {
+                write!(f, "reports \"{}\"", display_names::for_property(property).violation)
+            }
+            Regression::Requests { harm, from, to } => {
+                f.write_str(&compare_requests(harm, to, from))
+            }
+            Regression::StaysSplit => f.write_str(
+                "ends with a member that was wrongly declared dead and has not rejoined",
+            ),
+        }
+    }
+}
+
+impl Regression {
+    /// Describes the better of the two runs, as the predicate of a sentence.
+    fn describe_better_run(self) -> String {
+        match self {
+            Regression::Unsafe => "is safe".to_owned(),
+            Regression::Reports(property) => {
+                format!("is free of \"{}\"", display_names::for_property(property).violation)
+            }
+            Regression::Requests { harm, from, to } => compare_requests(harm, from, to),
+            Regression::StaysSplit => {
+                "lets all members that were wrongly declared dead rejoin".to_owned()
+            }
+        }
+    }
+}
+
+fn compare_requests(harm: Harm, count: u64, other_count: u64) -> String {
+    let noun = if harm == Harm::Slow { "slow request" } else { "failed request" };
+    format!("has {} instead of {}", english::count(count, noun), english::thousands(other_count))
+}
+
+/// Returns the words for what a mechanism did, or `None` if it leaves no record when it acts.
+#[rustfmt::skip]
+fn action_phrase(switch: Switch) -> Option<ActionPhrase> {
+    let (verb, noun, ending) = match switch {
+        "fencing" => ("refused", "message", "with an old epoch from {targets}"),
+        "check_lease" => ("refused", "request", "on finding that the lease had expired"),
+        "catch_up" => ("fetched newer data", "time", "from {targets} before serving as primary"),
+        "idempotency" => ("ignored", "duplicate", "from {targets}"),
+        "read_index" => ("refused", "read", "for which no majority confirmed the leader"),
+        "pre_vote" => ("held back", "election", "that no majority supported"),
+        "check_quorum" => ("stepped down", "time", "on hearing from no majority"),
+        "learn_by_quorum" => ("ignored", "report", "of a chosen value that no quorum had confirmed"),
+        "checksum" => ("discarded", "corrupt item", "from {targets}"),
+        "scrub" => ("found", "corrupt record", "on disk"),
+        "disk_watchdog" => ("shut down", "time", "because the disk did not respond"),
+        "staged_rollout" => ("became unhealthy", "time", "and so halted the rollout"),
+        "load_shedding" => ("rejected", "attempt", "at a full queue"),
+        "deadlines" => ("dropped", "queued attempt", "whose client had given up"),
+        "retry_budget" => ("stopped retrying", "request", "because the budget was used up"),
+        "circuit_breaker" => ("held back or rerouted", "attempt", "while the breaker was open"),
+        "ejection" => ("routed", "attempt", "away from {targets}"),
+        "deep_check" | "synthetic" | "anomaly" => ("raised", "alert", "about {targets}"),
+        "read_repair" => ("replaced", "old value", "after a read"),
+        "wait_for_repair" => ("replaced", "old value", "before a read returned"),
+        "reconciliation" => ("fetched missed writes", "time", "from other replicas"),
+        "sloppy" => ("answered", "request", "without a full quorum"),
+        "ask_first" => ("raised", "timestamp", "above that of an earlier write"),
+        "death_certificates" => ("refused", "old value", "of a deleted key from {targets}"),
+        "update_signatures" => ("refused", "forged update", "from {targets}"),
+        "incarnation_signatures" => ("refused", "forged claim", "from {targets}"),
+        "suspicion" => ("dropped", "suspicion", "that {targets} refuted in time"),
+        "signatures" => ("refused", "order", "that {targets} had signed in two versions"),
+        _ => return None,
+    };
+    Some(ActionPhrase { verb, noun, ending })
+}
+
+/// Says what a mechanism does in general. This is used if it has left no record.
+fn general_rule(switch: Switch) -> Option<&'static str> {
     Some(match switch {
         "bulkhead" => "heartbeats and other messages between nodes do not queue behind requests",
         "retry" => "a client tries again after a failed attempt",
@@ -88,140 +257,4 @@ fn rule(switch: Switch) -> Option<&'static str> {
         "waits_to_join" => "a new node starts no election until it is a member",
         _ => return None,
     })
-}
-
-/// Says what a mechanism did, or else what it does in general.
-pub(super) fn work(switch: Switch, acts: Option<&Acts>) -> Option<String> {
-    acts.and_then(|it| describe_acts(switch, it)).or(rule(switch).map(str::to_owned))
-}
-
-/// Like `work`, as the end of a sentence.
-fn reason(switch: Switch, acts: Option<&Acts>) -> String {
-    work(switch, acts).map(|it| format!(": {it}")).unwrap_or_default()
-}
-
-fn describe_acts(switch: Switch, acts: &Acts) -> Option<String> {
-    let [verb, noun, rest] = deed(switch)?;
-    let (count, noun) = if switch == "fencing" && acts.writes > 0 {
-        (acts.writes, "write")
-    } else {
-        (acts.count, noun)
-    };
-    let list = |all: &BTreeSet<Address>| match all.iter().copied().collect::<Vec<_>>() {
-        all if all.len() > NAMED_MAX && !all[0].is_node() => format!("{} clients", all.len()),
-        all => names(&all, NAMED_MAX),
-    };
-    let (by, rest) = (list(&acts.by), rest.replace("{}", &list(&acts.against)));
-    let seconds = acts.first.0 as f64 / 1e6;
-    Some(match (count, noun) {
-        (1, "time") => format!("{by} {verb} {rest}, at {seconds:.1} s"),
-        (1, _) => format!("{by} {verb} 1 {noun} {rest}, at {seconds:.1} s"),
-        _ => format!(
-            "{by} {verb} {} {noun}s {rest}, from {seconds:.1} s on",
-            english::thousands(count)
-        ),
-    })
-}
-
-fn requests(harm: Harm, count: u64, other: u64) -> String {
-    let kind = if harm == Harm::Slow { "slow" } else { "failed" };
-    let requests = english::noun(count, "request");
-    format!(
-        "has {} {kind} {requests} instead of {}",
-        english::thousands(count),
-        english::thousands(other)
-    )
-}
-
-impl Worse {
-    /// Describes the better of the two runs.
-    fn reversed(self) -> String {
-        match self {
-            Worse::Unsafe => "is safe".to_owned(),
-            Worse::Reports(property) => {
-                format!("is free of \"{}\"", display_names::for_property(property).violation)
-            }
-            Worse::Requests { harm, from, to } => requests(harm, from, to),
-            Worse::StaysSplit => {
-                "lets all members that were wrongly declared dead rejoin".to_owned()
-            }
-        }
-    }
-}
-
-impl fmt::Display for Worse {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Worse::Unsafe => f.write_str("is unsafe"),
-            Worse::Reports(property) => {
-                write!(f, "reports \"{}\"", display_names::for_property(property).violation)
-            }
-            Worse::Requests { harm, from, to } => f.write_str(&requests(harm, to, from)),
-            Worse::StaysSplit => f.write_str(
-                "ends with a member that was wrongly declared dead and has not rejoined",
-            ),
-        }
-    }
-}
-
-fn describe_saviour(missing: Switch, saviour: &Saviour) -> String {
-    let seeds = format!("Runs with {OTHER_SEEDS} other seeds do not need it either");
-    match saviour {
-        Saviour::Mechanism(other, acts, worse) => {
-            let how = reason(other, acts.as_ref());
-            format!("{other} saved the run{how}. With --set {other}=false, it {worse}")
-        }
-        Saviour::Timing(seed, worse) => {
-            format!("its timing saved the run. With --seed {seed}, it {worse}")
-        }
-        Saviour::NotNeeded(Some(acts)) => format!(
-            "what it stops did no measurable harm (with it, {}). {seeds}",
-            work(missing, Some(acts)).unwrap_or_default()
-        ),
-        Saviour::NotNeeded(None) => match deed(missing) {
-            Some(["refused", noun, _]) => {
-                format!("this run has no {noun} that it would refuse. {seeds}")
-            }
-            _ => format!("this run does not need it. {seeds}"),
-        },
-    }
-}
-
-impl fmt::Display for Defence {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = match self {
-            Defence::Off(switch, saviour) => {
-                format!("{switch} is off, but {}.", describe_saviour(switch, saviour))
-            }
-            Defence::Idle(switch) => {
-                format!(
-                    "{}: {}. This run is not clearly worse without it.",
-                    setting_title(switch),
-                    rule(switch).unwrap_or("no fault made it act")
-                )
-            }
-            Defence::Unavailing(switch) => {
-                let did = if deed(switch).is_some() { " never acted, and" } else { "" };
-                format!(
-                    "{}{did} does not prevent this. The run is unsafe with it and without it.",
-                    setting_title(switch)
-                )
-            }
-            Defence::Lacking(switch, acts, worse) => {
-                let how = work(switch, acts.as_ref())
-                    .map(|it| format!(" In that rerun, {it}."))
-                    .unwrap_or_default();
-                format!(
-                    "{switch} is off. A rerun with --set {switch}=true {}.{how}",
-                    worse.reversed()
-                )
-            }
-            Defence::On { switch, acts, without } => {
-                let did = reason(switch, acts.as_ref());
-                let rerun = without.map(|it| format!(" With --set {switch}=false, the run {it}."));
-                format!("{}{did}.{}", setting_title(switch), rerun.unwrap_or_default())
-            }
-        };
-        f.write_str(&wrap_hanging("defence   ", &text))
-    }
 }

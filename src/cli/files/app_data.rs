@@ -10,7 +10,8 @@ use std::{fmt, thread};
 use tempfile::NamedTempFile;
 
 use super::{
-    FILE_MAX_BYTES, FileError, bytes, describe_io_error, file_error, sync_if_supported, text,
+    FILE_MAX_BYTES, FileError, decode_text, describe_io_error, file_error, read_limited,
+    sync_if_supported,
 };
 
 /// Highest number that is added to a file name to make it unique. Numbers are needed for copies of
@@ -61,15 +62,17 @@ pub fn write_new(
     ending: &str,
     text: &str,
 ) -> Result<PathBuf, FileError> {
-    let name = |number| match number {
+    let numbered_name = |number| match number {
         1 => format!("{stem}.{ending}"),
         _ => format!("{stem}-{number}.{ending}"),
     };
-    for path in (1..=NUMBERED_FILES_MAX).map(|number| folder.join(name(number))) {
-        if bytes(&path, text.len() as u64).is_ok_and(|found| found == text.as_bytes()) {
+    for path in (1..=NUMBERED_FILES_MAX).map(|number| folder.join(numbered_name(number))) {
+        if read_limited(&path, text.len() as u64).is_ok_and(|existing| existing == text.as_bytes())
+        {
             // The file already has these contents. Rewrite it anyway, so that it comes first when
             // files are listed by modification time.
-            return write(&path, text).map(|()| path);
+            write(&path, text)?;
+            return Ok(path);
         }
         let temporary = write_temporary(&path, text).map_err(file_error(&path, "write"))?;
         match temporary.persist_noclobber(&path) {
@@ -82,7 +85,7 @@ pub fn write_new(
         }
     }
     let why = format!("{NUMBERED_FILES_MAX} files with that name already exist");
-    Err(FileError { path: folder.join(name(1)), doing: "write", why })
+    Err(FileError { path: folder.join(numbered_name(1)), doing: "write", why })
 }
 
 /// Writes and syncs `text` to a temporary file in the same directory as `path`.
@@ -90,6 +93,7 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<NamedTempFile> {
     let folder = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     let folder = folder.unwrap_or(Path::new("."));
     fs::create_dir_all(folder)?;
+
     #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has modes"))]
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
@@ -100,16 +104,18 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<NamedTempFile> {
         builder.permissions(fs::Permissions::from_mode(0o666));
     }
     let mut temporary = builder.tempfile_in(folder)?;
-    if let Ok(before) = fs::metadata(path) {
+
+    if let Ok(existing) = fs::metadata(path) {
         #[cfg(unix)]
         {
             use std::os::unix::fs::{MetadataExt, fchown};
             // Give the temporary file the owner of the file that it replaces. Only root may change
             // a file's owner, so ignore a failure: the current user then owns the new file.
-            let _ = fchown(temporary.as_file(), Some(before.uid()), Some(before.gid()));
+            let _ = fchown(temporary.as_file(), Some(existing.uid()), Some(existing.gid()));
         }
-        temporary.as_file().set_permissions(before.permissions())?;
+        temporary.as_file().set_permissions(existing.permissions())?;
     }
+
     temporary.write_all(text.as_bytes())?;
     sync_if_supported(temporary.as_file())?;
     Ok(temporary)
@@ -126,8 +132,11 @@ fn sync_folder(path: &Path) {
 fn resolve_symlinks(path: &Path) -> PathBuf {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
-        let Ok(to) = fs::read_link(&path) else { break };
-        path = path.parent().map_or_else(|| to.clone(), |folder| folder.join(&to));
+        let Ok(target) = fs::read_link(&path) else { break };
+        path = match path.parent() {
+            Some(folder) => folder.join(target),
+            None => target,
+        };
     }
     path
 }
@@ -158,21 +167,19 @@ pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
     let to_error = file_error(path, "set aside");
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     for number in 1..=NUMBERED_FILES_MAX {
-        let to = path.with_file_name(format!("{name}.damaged-{number}"));
+        let new_path = path.with_file_name(format!("{name}.damaged-{number}"));
         // A rename replaces its destination, so first claim the name by creating an empty file.
         // That way no earlier damaged copy is overwritten.
-        match File::create_new(&to) {
+        match File::create_new(&new_path) {
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
             Err(error) => return Err(to_error(error)),
         }
-        return match fs::rename(path, &to) {
-            Ok(()) => Ok(to),
-            Err(error) => {
-                let _ = fs::remove_file(&to);
-                Err(to_error(error))
-            }
-        };
+        if let Err(error) = fs::rename(path, &new_path) {
+            let _ = fs::remove_file(&new_path);
+            return Err(to_error(error));
+        }
+        return Ok(new_path);
     }
     let why = format!("there are {NUMBERED_FILES_MAX} damaged copies already");
     Err(FileError { path: path.clone(), doing: "set aside", why })
@@ -201,26 +208,29 @@ pub fn read_kept<T, E: fmt::Display>(
     path: &Path,
     parse: impl FnOnce(&str) -> Result<T, E>,
 ) -> ReadResult<T> {
-    let shown = path.display();
-    let found = match bytes(path, FILE_MAX_BYTES) {
+    let name = path.display();
+    let bytes = match read_limited(path, FILE_MAX_BYTES) {
+        Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return ReadResult::Nothing,
         Err(error) => {
-            let why = describe_io_error(&error);
+            let reason = describe_io_error(&error);
             return ReadResult::Damaged(format!(
-                "cannot read {shown}: {why}; the file was left unchanged"
+                "cannot read {name}: {reason}; the file was left unchanged"
             ));
         }
-        Ok(found) => found,
     };
-    let read = text(&found, FILE_MAX_BYTES);
-    let why = match read.and_then(|text| parse(&text).map_err(|error| error.to_string())) {
+
+    let parsed = decode_text(&bytes, FILE_MAX_BYTES)
+        .and_then(|text| parse(&text).map_err(|error| error.to_string()));
+    let reason = match parsed {
         Ok(value) => return ReadResult::Read(value),
-        Err(why) => why,
+        Err(reason) => reason,
     };
+
     ReadResult::Damaged(match set_aside(path) {
-        // A small screen may not show the end, so the new place comes before the reason.
-        Ok(to) => format!("A damaged file was moved to {}: {why}", to.display()),
-        Err(error) => format!("{shown} is damaged ({why}); {error}"),
+        // A small screen may not show the end of the message, so the path comes before the reason.
+        Ok(new_path) => format!("A damaged file was moved to {}: {reason}", new_path.display()),
+        Err(error) => format!("{name} is damaged ({reason}); {error}"),
     })
 }
 

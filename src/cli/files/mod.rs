@@ -51,6 +51,7 @@ impl fmt::Display for FileError {
 
 impl std::error::Error for FileError {}
 
+/// Returns a function for `map_err` that adds the path and the operation to an I/O error.
 fn file_error(path: &Path, doing: &'static str) -> impl Fn(io::Error) -> FileError {
     move |error| FileError { path: path.to_owned(), doing, why: describe_io_error(&error) }
 }
@@ -74,23 +75,32 @@ fn is_unsupported(error: &io::Error) -> bool {
     /// `ENOTSUP` on macOS, where it differs from `EOPNOTSUPP` and has no `ErrorKind`.
     const APPLE_ENOTSUP: i32 = 45;
     matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
-        || cfg!(target_vendor = "apple") && error.raw_os_error() == Some(APPLE_ENOTSUP)
+        || (cfg!(target_vendor = "apple") && error.raw_os_error() == Some(APPLE_ENOTSUP))
 }
 
 /// Returns the folder for data: progress and replays. It need not exist yet.
 pub fn data_folder() -> Option<PathBuf> {
-    folder(DATA_VARIABLE, |strategy| strategy.data_dir())
+    app_folder(DATA_VARIABLE, |strategy| strategy.data_dir())
 }
 
 /// Returns the configuration folder, which contains the user's keymap. It need not exist yet.
 pub fn config_folder() -> Option<PathBuf> {
-    folder(CONFIG_VARIABLE, |strategy| strategy.config_dir())
+    app_folder(CONFIG_VARIABLE, |strategy| strategy.config_dir())
 }
 
-fn folder(variable: &str, of: fn(&dyn BaseStrategy) -> PathBuf) -> Option<PathBuf> {
-    let named = std::env::var_os(variable).filter(|value| !value.is_empty());
-    let own = || choose_base_strategy().ok().map(|strategy| of(&strategy).join("faultlab"));
-    named.map(PathBuf::from).or_else(own)
+/// Returns the folder that an environment variable names, or else `faultlab` in the platform's
+/// folder for the same purpose.
+fn app_folder(
+    variable: &str,
+    platform_folder: fn(&dyn BaseStrategy) -> PathBuf,
+) -> Option<PathBuf> {
+    if let Some(folder) = std::env::var_os(variable)
+        && !folder.is_empty()
+    {
+        return Some(PathBuf::from(folder));
+    }
+    let strategy = choose_base_strategy().ok()?;
+    Some(platform_folder(&strategy).join("faultlab"))
 }
 
 /// Reads a text file of at most `bytes_max` bytes, and decodes it as `lab::decode` does.
@@ -99,11 +109,15 @@ fn folder(variable: &str, of: fn(&dyn BaseStrategy) -> PathBuf) -> Option<PathBu
 /// Fails if the file cannot be read, is too large, or is neither UTF-8 nor UTF-16.
 pub fn read(path: &Path, bytes_max: u64) -> Result<String, FileError> {
     let bytes = read_bytes(path, bytes_max)?;
-    text(&bytes, bytes_max).map_err(|why| FileError { path: path.to_owned(), doing: "read", why })
+    decode_text(&bytes, bytes_max).map_err(|why| FileError {
+        path: path.to_owned(),
+        doing: "read",
+        why,
+    })
 }
 
 /// Decodes a file's bytes as text. Fails if there are more than `bytes_max`.
-fn text(bytes: &[u8], bytes_max: u64) -> Result<String, String> {
+fn decode_text(bytes: &[u8], bytes_max: u64) -> Result<String, String> {
     if bytes.len() as u64 > bytes_max {
         return Err(format!("it is larger than {bytes_max} bytes"));
     }
@@ -118,10 +132,10 @@ fn text(bytes: &[u8], bytes_max: u64) -> Result<String, String> {
 /// # Errors
 /// Fails if the file cannot be opened or read.
 pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, FileError> {
-    bytes(path, bytes_max).map_err(file_error(path, "read"))
+    read_limited(path, bytes_max).map_err(file_error(path, "read"))
 }
 
-fn bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+fn read_limited(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?.take(bytes_max + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
@@ -166,8 +180,8 @@ pub fn newest(folder: &Path, ending: &str, count_max: usize) -> Vec<PathBuf> {
         .flatten()
         .filter(|entry| entry.file_name().to_string_lossy().ends_with(ending))
         .filter_map(|entry| {
-            let changed = entry.metadata().ok()?.modified().ok()?;
-            Some((changed, entry.path()))
+            let modified = entry.metadata().ok()?.modified().ok()?;
+            Some((modified, entry.path()))
         })
         .collect();
     found.sort_by(|a, b| b.cmp(a));

@@ -1,4 +1,4 @@
-//! Finds the files of one kind in a folder, and accounts for everything that it leaves out.
+//! Finds the files of one kind in a folder, and records what was skipped and why.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use super::{FileError, LISTED_MAX, by_name};
 pub(crate) enum Skip {
     NotRecursive,
     Hidden,
-    /// A link could lead in a circle, or out of the folder.
+    /// A link could form a cycle, or lead out of the folder.
     Link,
 }
 
@@ -20,7 +20,7 @@ pub(crate) struct FolderSearch {
     /// The number of visible files with another ending.
     pub other_files: u64,
     pub skipped: Vec<(PathBuf, Skip)>,
-    /// The folders that have more entries than `LISTED_MAX`.
+    /// The folders of which only the first `LISTED_MAX` entries were read.
     pub truncated: Vec<PathBuf>,
     pub errors: Vec<FileError>,
 }
@@ -31,16 +31,19 @@ impl FolderSearch {
         let mut search = FolderSearch::default();
         let mut pending = vec![root.to_owned()];
         while let Some(folder) = pending.pop() {
-            match by_name(&folder, "") {
-                Ok(entries) => {
-                    if entries.len() == LISTED_MAX {
-                        search.truncated.push(folder);
-                    }
-                    let subfolders = search.add(entries, ending, is_recursive);
-                    pending.extend(subfolders.into_iter().rev());
+            let entries = match by_name(&folder, "") {
+                Ok(entries) => entries,
+                Err(error) => {
+                    search.errors.push(error);
+                    continue;
                 }
-                Err(error) => search.errors.push(error),
+            };
+            if entries.len() == LISTED_MAX {
+                search.truncated.push(folder);
             }
+            let subfolders = search.add(entries, ending, is_recursive);
+            // `pending` is a stack, so the first subfolder goes on top.
+            pending.extend(subfolders.into_iter().rev());
         }
         search
     }

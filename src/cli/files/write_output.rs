@@ -14,18 +14,22 @@ use super::{FileError, describe_io_error, file_error, sync_if_supported};
 /// incomplete.
 pub fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
     let mut out = open(path).map_err(file_error(path, "write"))?;
-    let is_file = out.metadata().is_ok_and(|found| found.is_file());
-    let written = out.write_all(text.as_bytes());
-    let Err(error) = written.and_then(|()| if is_file { sync_if_supported(&out) } else { Ok(()) })
-    else {
-        return Ok(());
-    };
-    // A reader that closes the pipe early, such as `head`, is not an error.
-    if error.kind() == ErrorKind::BrokenPipe {
-        return Ok(());
+    let is_file = out.metadata().is_ok_and(|metadata| metadata.is_file());
+    let mut result = out.write_all(text.as_bytes());
+    if result.is_ok() && is_file {
+        result = sync_if_supported(&out);
     }
-    let rest = if is_file { "; the file is incomplete" } else { "" };
-    Err(FileError { path: path.to_owned(), doing: "write", why: describe_io_error(&error) + rest })
+
+    match result {
+        Ok(()) => Ok(()),
+        // A reader that closes the pipe early, such as `head`, is not an error.
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
+        Err(error) => {
+            let consequence = if is_file { "; the file is incomplete" } else { "" };
+            let why = describe_io_error(&error) + consequence;
+            Err(FileError { path: path.to_owned(), doing: "write", why })
+        }
+    }
 }
 
 fn open(path: &Path) -> io::Result<File> {
@@ -55,17 +59,23 @@ mod stream {
     /// If `path` names a stream that this process already has open, such as `/dev/stdout`, returns
     /// a handle to it.
     pub fn open(path: &Path) -> Option<io::Result<File>> {
-        let named = fs::metadata(path).ok()?;
-        let own = [duplicate_fd(&io::stdout()), duplicate_fd(&io::stderr())].into_iter().flatten();
-        let own = own.filter_map(|stream| Some((stream.metadata().ok()?, stream)));
-        let file_id = |found: &fs::Metadata| (found.dev(), found.ino());
-        let found = own.into_iter().find(|(found, _)| file_id(found) == file_id(&named));
-        if let Some((_, stream)) = found {
-            return Some(Ok(stream));
+        let target = fs::metadata(path).ok()?;
+        let standard_streams = [duplicate_fd(&io::stdout()), duplicate_fd(&io::stderr())];
+        for stream in standard_streams.into_iter().flatten() {
+            if stream.metadata().is_ok_and(|metadata| is_same_file(&metadata, &target)) {
+                return Some(Ok(stream));
+            }
         }
-        let is_number =
-            path.parent().is_some_and(|folder| FD_DIRECTORIES.iter().any(|f| folder == *f));
-        is_number.then(|| OpenOptions::new().append(true).open(path))
+
+        let folder = path.parent()?;
+        if !FD_DIRECTORIES.iter().any(|fd_directory| folder == *fd_directory) {
+            return None;
+        }
+        Some(OpenOptions::new().append(true).open(path))
+    }
+
+    fn is_same_file(one: &fs::Metadata, other: &fs::Metadata) -> bool {
+        one.dev() == other.dev() && one.ino() == other.ino()
     }
 
     /// Duplicates a file descriptor. The duplicate shares the file offset.

@@ -17,29 +17,55 @@ const DOCUMENT_SIGNATURES: [(&[u8], &str); 4] = [
     (b"{\\rtf", "a rich text document"),
 ];
 
-/// Returns the text with `\n` line endings, and the name of the encoding if it had to be guessed.
-pub(super) fn decode(bytes: &[u8]) -> Result<(String, Option<&'static str>), String> {
-    if let Some((_, kind)) = DOCUMENT_SIGNATURES.iter().find(|(start, _)| bytes.starts_with(start))
-    {
+pub(super) struct Decoded {
+    pub text: String,
+    /// The name of the encoding, if it had to be guessed.
+    pub guessed_encoding: Option<&'static str>,
+}
+
+/// Decodes a file into text with `\n` line endings. Fails if it is a document or other binary data.
+pub(super) fn decode(bytes: &[u8]) -> Result<Decoded, String> {
+    let document = DOCUMENT_SIGNATURES.iter().find(|(signature, _)| bytes.starts_with(signature));
+    if let Some((_, kind)) = document {
         let or_unpack = if bytes.starts_with(b"PK") { ", or unpack it" } else { "" };
         return Err(format!("the file is {kind}; export it as CSV or plain text{or_unpack}"));
     }
-    let (text, guessed) = match (decode_any_size("list", bytes), Encoding::for_bom(bytes)) {
-        (Ok(text), _) => (text, None),
-        (_, Some((encoding, _))) if encoding != UTF_8 => (encoding.decode(bytes).0.into(), None),
-        _ => decode_legacy(bytes),
+
+    let decoded = match decode_unicode(bytes) {
+        Some(text) => Decoded { text, guessed_encoding: None },
+        None => decode_legacy(bytes),
     };
-    let text = text.trim_end_matches(['\0', '\x1a']);
+    // Ignore trailing NUL padding and the DOS end-of-file mark. Any other NUL means binary data.
+    let text = decoded.text.trim_end_matches(['\0', '\x1a']);
     if text.contains('\0') {
         let advice = "save it as CSV or plain text with UTF-8 encoding";
         return Err(format!("the file isn't text: it contains NUL bytes; {advice}"));
     }
-    let text = text.replace("\r\n", "\n").replace(['\r', '\u{85}', '\u{2028}', '\u{2029}'], "\n");
-    // Remove every byte order mark, since concatenated files also have them in the middle.
-    Ok((without_colours(&text.replace('\u{feff}', "")), guessed))
+
+    let text = text
+        .replace("\r\n", "\n")
+        .replace(['\r', '\u{85}', '\u{2028}', '\u{2029}'], "\n")
+        // Remove every byte order mark, since concatenated files also have them in the middle.
+        .replace('\u{feff}', "");
+    Ok(Decoded { text: without_colours(&text), ..decoded })
 }
 
-/// Removes the colour codes from text that was captured from a terminal.
+/// Decodes valid Unicode, and also damaged UTF-16 if it starts with a byte order mark.
+fn decode_unicode(bytes: &[u8]) -> Option<String> {
+    if let Ok(text) = decode_any_size("list", bytes) {
+        return Some(text);
+    }
+    let (encoding, _) = Encoding::for_bom(bytes)?;
+    // Invalid UTF-8 is left to `decode_legacy`, which can keep the lines that are valid.
+    if encoding == UTF_8 {
+        return None;
+    }
+    let (text, ..) = encoding.decode(bytes);
+    Some(text.into_owned())
+}
+
+/// Removes the colour codes, such as `ESC[1;31m`, from text that was captured from a terminal.
+/// Other escape sequences stay.
 fn without_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let mut plain = parts.next().unwrap_or_default().to_owned();
@@ -52,25 +78,34 @@ fn without_colours(text: &str) -> String {
     plain
 }
 
-fn decode_legacy(bytes: &[u8]) -> (String, Option<&'static str>) {
+/// Decodes text in a code page, which it guesses.
+fn decode_legacy(bytes: &[u8]) -> Decoded {
     let lines = || bytes.split_inclusive(|byte| b"\r\n".contains(byte));
     let (valid, invalid): (Vec<&[u8]>, Vec<&[u8]>) =
         lines().filter(|line| !line.is_ascii()).partition(|line| str::from_utf8(line).is_ok());
     // A file pasted together from several sources can mix encodings. If at least half of the
     // non-ASCII lines are valid UTF-8, keep those and guess the encoding of only the others.
     let is_mixed = valid.len() >= invalid.len();
-    let encoding = if bytes.contains(&b'\n') || !bytes.contains(&b'\r') {
-        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-        detector.feed(&if is_mixed { invalid.concat() } else { bytes.to_vec() }, true);
-        detector.guess(None, Utf8Detection::Deny)
-    } else {
-        // The file has CR line endings and no LF, as Excel's "CSV (Macintosh)" format does. The
-        // encoding detector cannot recognise that format's code page, so select it directly.
+
+    // Excel's "CSV (Macintosh)" format has CR line endings and no LF. The encoding detector cannot
+    // recognise that format's code page, so select it directly.
+    let is_macintosh_csv = bytes.contains(&b'\r') && !bytes.contains(&b'\n');
+    let encoding = if is_macintosh_csv {
         MACINTOSH
+    } else {
+        let sample = if is_mixed { invalid.concat() } else { bytes.to_vec() };
+        let is_last_chunk = true;
+        let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+        detector.feed(&sample, is_last_chunk);
+        detector.guess(None, Utf8Detection::Deny)
     };
+
     let text = lines().map(|line| match str::from_utf8(line) {
         Ok(line) if is_mixed => line.into(),
         _ => encoding.decode_without_bom_handling(line).0,
     });
-    (text.collect(), (!invalid.is_empty()).then(|| encoding.name()))
+    Decoded {
+        text: text.collect(),
+        guessed_encoding: (!invalid.is_empty()).then(|| encoding.name()),
+    }
 }

@@ -1,6 +1,17 @@
 //! Finds the replay tokens in a text, and undoes the wrapping and escaping that they went through.
 //!
-//! Each repair is only a guess until the token's checksum confirms it.
+//! A replay token is a version prefix such as `FL3-`, followed by URL-safe base64 that starts with
+//! the length of the data and includes a checksum. Mail programs and spreadsheets break it into
+//! *pieces*, one on each line, and rewrite its `-` and `_`. Each repair is only a guess until the
+//! checksum confirms it. If none does, the token is returned as damaged.
+//!
+//! At each token prefix, `read_token` tries three readings, and takes the first that works:
+//!
+//! 1. `read_wrapped`: the pieces follow each other, with only whitespace or markup between them.
+//! 2. `read_from_column`: each piece is somewhere on the next line, among other cells.
+//! 3. `read_damaged`: no checksum matches, so take whatever looks like part of the token.
+//!
+//! The first two are tried with each set of `HYPHEN_REWRITES` before the third.
 
 use std::ops::Range;
 
@@ -44,6 +55,8 @@ const HYPHEN_REWRITES: [&[(&str, &str)]; 5] = [
 /// The HTML tags and entities that an editor puts between the lines of a wrapped token.
 const HTML_BREAKS: [&str; 9] =
     ["<br", "<wbr", "<p", "</p", "<div", "</div", "<span", "</span", "&nbsp"];
+/// Characters that end a cell or start HTML markup, and so cannot be a typo within a token.
+const CELL_ENDS: &str = ",;|\"<&";
 
 /// A replay token found in the file of submissions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,94 +76,171 @@ struct TokenMatch {
 /// Adds an empty line for each line break inside a token, so that line numbers stay the same.
 pub(super) fn extract_tokens(text: &str) -> (String, Vec<Token>) {
     let text = &text.replace(TOKEN_MARK, "");
-    let (mut rest, mut tokens) = (String::new(), Vec::new());
-    let (mut done, mut joined) = (0, 0);
-    let mut keep = |part: &str, joined: &mut usize| match part.split_once('\n') {
-        Some((line, after)) => rest.extend([line, &"\n".repeat(1 + std::mem::take(joined)), after]),
-        None => rest.push_str(part),
-    };
+    let mut output = Output::default();
+    let mut tokens = Vec::new();
+    let mut consumed = 0;
+    // Every token starts with `F`. `consumed` is the end of the last token that was cut out.
     for (start, _) in text.match_indices('F') {
-        let Some(found) = (start >= done).then(|| read(text, start)).flatten() else { continue };
+        if start < consumed {
+            continue;
+        }
+        let Some(found) = read_token(text, start) else { continue };
         for (index, span) in found.spans.into_iter().enumerate() {
-            keep(&text[done..span.start], &mut joined);
+            output.copy(&text[consumed..span.start]);
             if index == 0 {
-                keep(TOKEN_MARK.encode_utf8(&mut [0; 4]), &mut joined);
+                output.text.push(TOKEN_MARK);
             }
-            done = span.end;
-            joined += text[span].matches('\n').count();
+            consumed = span.end;
+            output.removed_line_breaks += text[span].matches('\n').count();
         }
         tokens.push(found.token);
     }
-    keep(&text[done..], &mut joined);
-    (rest, tokens)
+    output.copy(&text[consumed..]);
+    (output.text, tokens)
+}
+
+/// The text without its tokens, as it is being built.
+#[derive(Default)]
+struct Output {
+    text: String,
+    /// The line breaks that were inside tokens. They are put back at the end of the current line.
+    removed_line_breaks: usize,
+}
+
+impl Output {
+    /// Appends text, and restores the removed line breaks at its first line end.
+    fn copy(&mut self, part: &str) {
+        let Some(line_end) = part.find('\n') else {
+            self.text.push_str(part);
+            return;
+        };
+        self.text.push_str(&part[..line_end]);
+        self.text.push_str(&"\n".repeat(self.removed_line_breaks));
+        self.text.push_str(&part[line_end..]);
+        self.removed_line_breaks = 0;
+    }
 }
 
 /// Reads the token that starts at `start`, if there is one.
-fn read(text: &str, start: usize) -> Option<TokenMatch> {
-    let cursor = |rewrites| Cursor { text, at: start, rewrites, token: String::new() };
+fn read_token(text: &str, start: usize) -> Option<TokenMatch> {
+    let cursor = |rewrites| Cursor { text, offset: start, rewrites, token: String::new() };
+
+    // Read just the prefix first, which may itself be wrapped, to rule out ordinary words.
     let mut prefix = cursor(&[]);
     prefix.join_pieces(PREFIX_CHARS);
-    if !token::is_meant(&prefix.token) {
+    let has_token_prefix = token::is_meant(&prefix.token);
+    if !has_token_prefix {
         return None;
     }
-    let intact =
-        |rewrites| cursor(rewrites).read_wrapped().or_else(|| cursor(rewrites).read_from_column());
-    HYPHEN_REWRITES.into_iter().find_map(intact).or_else(|| cursor(&[]).read_damaged())
+
+    for rewrites in HYPHEN_REWRITES {
+        let intact =
+            cursor(rewrites).read_wrapped().or_else(|| cursor(rewrites).read_from_column());
+        if intact.is_some() {
+            return intact;
+        }
+    }
+    cursor(&[]).read_damaged()
 }
 
 /// Collects the characters of one token.
 struct Cursor<'a> {
     text: &'a str,
-    at: usize,
+    /// The byte offset in `text` of the next character to read.
+    offset: usize,
+    /// One of `HYPHEN_REWRITES`.
     rewrites: &'a [(&'a str, &'a str)],
+    /// The repaired characters so far.
     token: String,
 }
 
 impl<'a> Cursor<'a> {
-    fn rest(&self) -> &'a str {
-        &self.text[self.at..]
+    /// Reads a replay token that is in one piece or was wrapped over several lines. Returns `None`
+    /// if its checksum fails.
+    fn read_wrapped(mut self) -> Option<TokenMatch> {
+        let start = self.offset;
+        // Read enough characters to learn the token's length, and then the rest.
+        self.join_pieces(LENGTH_PREFIX_CHARS);
+        let length = token::declared_length(&self.token)?;
+        self.join_pieces(length);
+        let span = start..self.offset;
+        self.verify_checksum(vec![span])
     }
 
-    /// Appends consecutive token characters from the text, until the token has `length` characters.
-    /// Returns whether any were read.
-    fn read_piece(&mut self, length: usize) -> bool {
-        let before = self.token.len();
-        while let Some(next) = self.rest().chars().next().filter(|_| self.token.len() < length) {
-            let rest = self.rest();
-            let mut escapes = self.rewrites.iter().chain(&ESCAPES);
-            if !self.token.is_empty() && COMMON_PREFIXES.iter().any(|it| rest.starts_with(it)) {
-                break;
-            } else if let Some((from, to)) = escapes.find(|(from, _)| rest.starts_with(from)) {
-                self.token.push_str(if self.token.len() < PREFIX_CHARS { &to[..1] } else { to });
-                self.at += from.len();
-            } else if is_token_char(to_ascii(next)) {
-                self.token.push(to_ascii(next));
-                self.at += next.len_utf8();
-            } else if is_blank(next) && !next.is_whitespace() {
-                self.at += next.len_utf8();
-            } else {
-                break;
+    /// Reads a line-wrapped replay token that was pasted into a spreadsheet, so that each of its
+    /// lines became a separate row. Returns `None` if its checksum fails.
+    fn read_from_column(mut self) -> Option<TokenMatch> {
+        let start = self.offset;
+        self.read_piece(usize::MAX);
+        let length = token::declared_length(&self.token)?;
+
+        let first_span = start..self.offset;
+        let mut spans = vec![first_span];
+        while self.token.len() < length {
+            // Move to the next line, and to the word in it that continues the token.
+            self.offset += self.distance_to(b'\n')? + 1;
+            let line = self.unread().lines().next()?;
+            self.offset += find_piece(line, length - self.token.len())?;
+
+            let piece_start = self.offset;
+            if !self.read_piece(length) {
+                return None;
             }
+            spans.push(piece_start..self.offset);
         }
-        self.token.len() > before
+        self.verify_checksum(spans)
     }
 
-    /// Skips the gap between two pieces of a wrapped token: whitespace, email quote marks, soft
-    /// line breaks, window borders and HTML tags.
-    fn skip_gap(&mut self) {
-        let limit = self.at + GAP_BYTES_MAX;
-        while let Some(next) = self.rest().chars().next().filter(|_| self.at < limit) {
-            let rest = self.rest();
-            if HTML_BREAKS.iter().any(|tag| rest.starts_with(tag)) {
-                let end = if next == '<' { b'>' } else { b';' };
-                let length = rest.bytes().take(GAP_BYTES_MAX).position(|byte| byte == end);
-                self.at += length.map_or(1, |length| length + 1);
-            } else if is_blank(next) || ">=│┃".contains(next) || rest.starts_with("\\\n") {
-                self.at += next.len_utf8();
-            } else {
-                break;
-            }
+    /// Reads a replay token whose checksum fails. Text on the next line is treated as part of the
+    /// token only if it cannot be a student's name.
+    fn read_damaged(mut self) -> Option<TokenMatch> {
+        let start = self.offset;
+        self.read_piece(usize::MAX);
+        if !starts_like_token(&self.token) {
+            return None;
         }
+
+        // Append further pieces while they look like token data. A short last piece may not look
+        // like base64, so also accept one that gives a wrapped token exactly its declared length.
+        // Undo the first piece that is rejected.
+        let length = token::declared_length(&self.token);
+        let mut is_wrapped = false;
+        loop {
+            let accepted_span = start..self.offset;
+            let accepted_length = self.token.len();
+            let piece_start = self.read_next_damaged_piece();
+            let piece = &self.token[piece_start..];
+
+            let completes_token =
+                is_wrapped && !piece.is_empty() && Some(self.token.len()) == length;
+            let is_incomplete = length.is_none_or(|length| accepted_length < length);
+            let is_more_data = is_incomplete && looks_like_base64(piece);
+            let is_another_token = token::is_meant(piece);
+            if is_another_token || !(completes_token || is_more_data) {
+                self.token.truncate(accepted_length);
+                let token = Token { text: self.token, is_intact: false };
+                return Some(TokenMatch { token, spans: vec![accepted_span] });
+            }
+            is_wrapped = true;
+        }
+    }
+
+    /// Appends the piece after a gap, or after one stray character, which stays in the token.
+    /// Returns the index in the token at which the piece starts.
+    fn read_next_damaged_piece(&mut self) -> usize {
+        let gap_start = self.offset;
+        self.skip_gap();
+        if self.offset == gap_start
+            && let Some(stray) = self.peek()
+            && !is_token_char(stray)
+            && !CELL_ENDS.contains(stray)
+        {
+            self.token.push(stray);
+            self.offset += stray.len_utf8();
+        }
+        let piece_start = self.token.len();
+        self.read_piece(usize::MAX);
+        piece_start
     }
 
     /// Reads a token across line breaks, until it has `length` characters.
@@ -164,77 +254,95 @@ impl<'a> Cursor<'a> {
         }
     }
 
+    /// Appends consecutive token characters from the text, until the token has `length` characters.
+    /// Returns whether any were read.
+    fn read_piece(&mut self, length: usize) -> bool {
+        let initial_length = self.token.len();
+        while self.token.len() < length
+            && let Some(next) = self.peek()
+        {
+            let unread = self.unread();
+            // Stop where another token begins without a separator.
+            let is_at_prefix = COMMON_PREFIXES.iter().any(|prefix| unread.starts_with(prefix));
+            if is_at_prefix && !self.token.is_empty() {
+                break;
+            }
+
+            // Undo an escape, accept a token character or a Unicode look-alike of one, or skip an
+            // invisible character. Anything else ends the piece.
+            let mut escapes = self.rewrites.iter().chain(&ESCAPES);
+            let is_invisible = is_blank(next) && !next.is_whitespace();
+            if let Some((escape, original)) = escapes.find(|(escape, _)| unread.starts_with(escape))
+            {
+                // The prefix ends in a single hyphen, whichever dash has replaced it.
+                let is_in_prefix = self.token.len() < PREFIX_CHARS;
+                self.token.push_str(if is_in_prefix { &original[..1] } else { original });
+                self.offset += escape.len();
+            } else if is_token_char(to_ascii(next)) {
+                self.token.push(to_ascii(next));
+                self.offset += next.len_utf8();
+            } else if is_invisible {
+                self.offset += next.len_utf8();
+            } else {
+                break;
+            }
+        }
+        self.token.len() > initial_length
+    }
+
+    /// Skips the gap between two pieces of a wrapped token: whitespace, email quote marks, soft
+    /// line breaks, window borders and HTML tags.
+    fn skip_gap(&mut self) {
+        let limit = self.offset + GAP_BYTES_MAX;
+        while self.offset < limit
+            && let Some(next) = self.peek()
+        {
+            let unread = self.unread();
+            if HTML_BREAKS.iter().any(|tag| unread.starts_with(tag)) {
+                let terminator = if next == '<' { b'>' } else { b';' };
+                self.offset += self.distance_to(terminator).unwrap_or(0) + 1;
+            } else if is_blank(next) || ">=│┃".contains(next) || unread.starts_with("\\\n") {
+                self.offset += next.len_utf8();
+            } else {
+                break;
+            }
+        }
+    }
+
     fn verify_checksum(self, spans: Vec<Range<usize>>) -> Option<TokenMatch> {
+        // A token that expands to too much data (`Bomb`) has already passed the checksum.
         let is_intact = matches!(token::unwrap(&self.token), Ok(_) | Err(BadToken::Bomb));
         is_intact.then_some(TokenMatch { token: Token { text: self.token, is_intact }, spans })
     }
 
-    /// Reads a replay token that is in one piece or was wrapped over several lines. Returns `None`
-    /// if its checksum fails.
-    fn read_wrapped(mut self) -> Option<TokenMatch> {
-        let start = self.at;
-        self.join_pieces(LENGTH_PREFIX_CHARS);
-        self.join_pieces(token::declared_length(&self.token)?);
-        let span = start..self.at;
-        self.verify_checksum(vec![span])
+    fn unread(&self) -> &'a str {
+        &self.text[self.offset..]
     }
 
-    /// Reads a line-wrapped replay token that was pasted into a spreadsheet, so that each of its
-    /// lines became a separate row.
-    fn read_from_column(mut self) -> Option<TokenMatch> {
-        let start = self.at;
-        self.read_piece(usize::MAX);
-        let length = token::declared_length(&self.token)?;
-        let mut spans = Vec::new();
-        spans.push(start..self.at);
-        while self.token.len() < length {
-            self.at += self.rest().bytes().take(GAP_BYTES_MAX).position(|byte| byte == b'\n')? + 1;
-            let line = self.rest().lines().next()?;
-            let pieces = || line.split(|c| !is_token_char(c));
-            let last = pieces().find(|piece| self.token.len() + piece.len() == length);
-            let piece = last.or_else(|| pieces().find(|piece| looks_like_base64(piece)))?;
-            self.at += line.find(piece)?;
-            let start = self.at;
-            self.read_piece(length).then_some(())?;
-            spans.push(start..self.at);
-        }
-        self.verify_checksum(spans)
+    fn peek(&self) -> Option<char> {
+        self.unread().chars().next()
     }
 
-    /// Reads a replay token whose checksum fails. Text on the next line is treated as part of the
-    /// token only if it cannot be a student's name.
-    fn read_damaged(mut self) -> Option<TokenMatch> {
-        let start = self.at;
-        self.read_piece(usize::MAX);
-        // Reject text that only resembles a replay token: `FL3-B` may be a room number, `FL1-intro`
-        // a course code, and a bare `FL3-` part of the instructions.
-        let (prefix, data) = self.token.split_at_checked(PREFIX_CHARS)?;
-        if !(data.starts_with("AA")
-            || (COMMON_PREFIXES.iter().any(|it| it.starts_with(prefix)) && looks_like_base64(data)))
-        {
-            return None;
-        }
-        let length = token::declared_length(&self.token);
-        let mut is_wrapped = false;
-        loop {
-            let (end, before) = (self.at, self.token.len());
-            self.skip_gap();
-            let is_stray = |c: &char| self.at == end && !",;|\"<&".contains(*c);
-            let stray = self.rest().chars().next().filter(is_stray).filter(|c| !is_token_char(*c));
-            self.token.extend(stray);
-            self.at += stray.map_or(0, char::len_utf8);
-            let piece_start = self.token.len();
-            self.read_piece(usize::MAX);
-            let piece = &self.token[piece_start..];
-            let is_last = is_wrapped && !piece.is_empty() && Some(self.token.len()) == length;
-            let is_more = looks_like_base64(piece) && length.is_none_or(|length| before < length);
-            if token::is_meant(piece) || !(is_last || is_more) {
-                self.token.truncate(before);
-                let span = start..end;
-                let token = Token { text: self.token, is_intact: false };
-                return Some(TokenMatch { token, spans: vec![span] });
-            }
-            is_wrapped = true;
-        }
+    /// Returns the number of bytes before the next `wanted` one, if that is within `GAP_BYTES_MAX`.
+    fn distance_to(&self, wanted: u8) -> Option<usize> {
+        self.unread().bytes().take(GAP_BYTES_MAX).position(|byte| byte == wanted)
     }
+}
+
+/// Returns the offset of the word in a line that continues a token: one that has exactly the
+/// `missing` number of characters, or else one that looks like base64.
+fn find_piece(line: &str, missing: usize) -> Option<usize> {
+    let mut words = line.split(|c| !is_token_char(c));
+    let last_piece = words.clone().find(|word| word.len() == missing);
+    let piece = last_piece.or_else(|| words.find(|word| looks_like_base64(word)))?;
+    line.find(piece)
+}
+
+/// Rejects text that only resembles a replay token: `FL3-B` may be a room number, `FL1-intro` a
+/// course code, and a bare `FL3-` part of the instructions.
+fn starts_like_token(text: &str) -> bool {
+    let Some((prefix, data)) = text.split_at_checked(PREFIX_CHARS) else { return false };
+    let has_known_version = COMMON_PREFIXES.iter().any(|common| common.starts_with(prefix));
+    // `AA` starts the length of any token under 4 KiB.
+    data.starts_with("AA") || (has_known_version && looks_like_base64(data))
 }

@@ -1,4 +1,12 @@
 //! Splits a list of homework submissions into rows and cells, and decides whether it is a table.
+//!
+//! The replay tokens have already been cut out of the text. Each has left the placeholder
+//! `TOKEN_MARK`, and the rows take the tokens back in order.
+//!
+//! `parse_table` recognises HTML, or else tries each CSV separator and keeps the one with the best
+//! `TableScore`. If the text is not a table, the caller uses `lines`, which gives one cell per row.
+
+use itertools::Itertools;
 
 use super::extract_replay_tokens::{TOKEN_MARK, Token};
 use super::spreadsheet_header_words::{self, Column};
@@ -42,45 +50,27 @@ impl Row {
     ) -> Row {
         let mut row = Row { line, cells: Vec::new(), tokens: Vec::new() };
         for (cell, raw) in cells.enumerate() {
-            let found: Vec<&Token> =
-                tokens.by_ref().take(raw.matches(TOKEN_MARK).count()).collect();
-            for (index_in_cell, token) in found.iter().enumerate() {
-                // Skip a token that is a truncated copy of another in the same cell. A hyperlink
-                // has the token in both its URL and its text, and the text may be shortened.
-                let is_shortened = !token.is_intact
-                    && found.iter().any(|it| it.is_intact && it.text.starts_with(&token.text));
-                if !is_shortened && row.tokens.iter().all(|known| known.text != token.text) {
-                    row.tokens.push(PositionedToken {
-                        text: token.text.clone(),
-                        cell,
-                        index_in_cell,
-                    });
+            let placeholders = raw.matches(TOKEN_MARK).count();
+            let in_cell: Vec<&Token> = tokens.by_ref().take(placeholders).collect();
+            for (index_in_cell, token) in in_cell.iter().enumerate() {
+                if !is_shortened_copy(token, &in_cell) && !row.has_token(&token.text) {
+                    let text = token.text.clone();
+                    row.tokens.push(PositionedToken { text, cell, index_in_cell });
                 }
             }
             row.cells.push(name_detection::clean(raw));
         }
+        // The row may still have a token that was too damaged to be recognised and cut out.
         if row.tokens.is_empty() && !row.is_header() {
             row.take_damaged_token();
         }
         row
     }
 
-    /// Looks for a damaged replay token in the row's cells, and records it as the row's token. A
-    /// word qualifies if it is long and looks like base64, or if it starts with the token prefix.
+    /// Looks for a damaged replay token in the row's cells, and records it as the row's token.
     fn take_damaged_token(&mut self) {
-        let is_fragment = |word: &&str| {
-            let is_data =
-                word.len() >= FRAGMENT_CHARS_MIN && name_detection::looks_like_base64(word);
-            let has_prefix = word.to_uppercase().starts_with(&format!("FL{VERSION}-"));
-            (is_data || has_prefix) && word.chars().all(is_token_char)
-        };
         for (cell, text) in self.cells.iter_mut().enumerate() {
-            // In a sentence, a word that is no token's data only mentions the prefix.
-            let is_sentence = text.split_whitespace().count() > 3;
-            let mut words = text
-                .split([' ', ','])
-                .filter(|it| !is_sentence || name_detection::looks_like_base64(it));
-            if let Some(fragment) = words.find(is_fragment).map(str::to_owned) {
+            if let Some(fragment) = find_token_fragment(text).map(str::to_owned) {
                 *text = text.replacen(&fragment, &TOKEN_MARK.to_string(), 1);
                 self.tokens.push(PositionedToken { text: fragment, cell, index_in_cell: 0 });
                 return;
@@ -88,6 +78,11 @@ impl Row {
         }
     }
 
+    pub(super) fn has_token(&self, text: &str) -> bool {
+        self.tokens.iter().any(|token| token.text == text)
+    }
+
+    /// Returns a cell without surrounding quotes and punctuation. A missing cell is empty.
     pub(super) fn cell(&self, index: usize) -> &str {
         self.cells.get(index).map_or("", |cell| name_detection::trim(cell))
     }
@@ -98,7 +93,7 @@ impl Row {
     }
 
     pub(super) fn text(&self) -> String {
-        self.non_empty_cells().collect::<Vec<_>>().join(" ")
+        self.non_empty_cells().join(" ")
     }
 
     pub(super) fn is_blank(&self) -> bool {
@@ -109,12 +104,10 @@ impl Row {
     /// not a comment. Set `has_hash_ids` if the file's submissions start with IDs such as `#ada`;
     /// those are then not comments either.
     pub(super) fn is_comment(&self, has_hash_ids: bool) -> bool {
-        let comment = self.cell(0).strip_prefix('#').filter(|_| self.tokens.is_empty());
-        comment.is_some_and(|text| {
-            let is_id = text.starts_with(|c: char| c.is_ascii_digit())
-                || (has_hash_ids && text.starts_with(char::is_alphanumeric));
-            !is_id
-        })
+        let Some(text) = self.cell(0).strip_prefix('#') else { return false };
+        let is_id = text.starts_with(|c: char| c.is_ascii_digit())
+            || (has_hash_ids && text.starts_with(char::is_alphanumeric));
+        self.tokens.is_empty() && !is_id
     }
 
     /// Returns whether the row could be a table header. A header has no replay token and at least
@@ -134,28 +127,64 @@ impl Row {
 
     /// Returns whether all of the row's cells are known column headings, such as `Name` or `Email`.
     pub(super) fn has_only_headings(&self) -> bool {
-        self.is_header()
-            && self
-                .non_empty_cells()
-                .all(|cell| spreadsheet_header_words::classify_heading(cell).is_some())
+        self.is_header() && self.non_empty_cells().all(spreadsheet_header_words::is_heading)
     }
 
     /// Returns whether the row's first replay token is in a different cell from the student's name.
-    fn has_own_token_cell(&self) -> bool {
-        self.tokens.first().is_some_and(|token| {
-            let before = self.cells[token.cell].split(TOKEN_MARK).next().unwrap_or_default();
-            let has_name = name_detection::has_content(before) && token.cell == 0;
-            self.cells.len() > 1
-                && !has_name
-                && !name_detection::is_name(&name_detection::extract_name(before))
-        })
+    fn has_separate_token_cell(&self) -> bool {
+        let Some(token) = self.tokens.first() else { return false };
+        // The name shares the token's cell if the text before the token looks like a name. In the
+        // first cell, any text before the token counts as one.
+        let before = text_before_token(&self.cells[token.cell]);
+        let shares_first_cell = token.cell == 0 && name_detection::has_content(before);
+        self.cells.len() > 1
+            && !shares_first_cell
+            && !name_detection::is_name(&name_detection::extract_name(before))
     }
+
+    /// Returns whether the row's first replay token is the only content of its cell.
+    fn has_bare_token_cell(&self) -> bool {
+        self.tokens
+            .first()
+            .is_some_and(|token| !name_detection::has_content(&self.cells[token.cell]))
+    }
+}
+
+/// Returns the text before the first token placeholder, or the whole cell if it has none.
+pub(super) fn text_before_token(cell: &str) -> &str {
+    cell.split(TOKEN_MARK).next().unwrap_or_default()
+}
+
+/// Returns whether a token is a truncated copy of another in the same cell. A hyperlink has the
+/// token in both its URL and its text, and the text may be shortened.
+fn is_shortened_copy(token: &Token, in_cell: &[&Token]) -> bool {
+    !token.is_intact
+        && in_cell.iter().any(|other| other.is_intact && other.text.starts_with(&token.text))
+}
+
+/// Finds a word that is long and looks like base64, or that starts with the token prefix.
+fn find_token_fragment(cell: &str) -> Option<&str> {
+    let prefix = format!("FL{VERSION}-");
+    let is_sentence = cell.split_whitespace().count() > 3;
+    cell.split([' ', ',']).filter(|word| word.chars().all(is_token_char)).find(|word| {
+        let has_prefix = word.to_uppercase().starts_with(&prefix);
+        if name_detection::looks_like_base64(word) {
+            has_prefix || word.len() >= FRAGMENT_CHARS_MIN
+        } else {
+            // In a sentence, such a word only mentions the prefix.
+            has_prefix && !is_sentence
+        }
+    })
 }
 
 /// Returns one row for each line.
 pub(super) fn lines(text: &str, tokens: &[Token]) -> Vec<Row> {
-    let tokens = &mut tokens.iter();
-    (1..).zip(text.lines()).map(|(line, text)| Row::new(line, [text].into_iter(), tokens)).collect()
+    let mut tokens = tokens.iter();
+    let mut rows = Vec::new();
+    for (index, line) in text.lines().enumerate() {
+        rows.push(Row::new(index + 1, [line].into_iter(), &mut tokens));
+    }
+    rows
 }
 
 /// Parses the text as an HTML or CSV table. Returns `None` if no column separator puts the student
@@ -164,79 +193,144 @@ pub(super) fn parse_table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
     if text.trim_start().starts_with('<') && text.to_ascii_lowercase().contains("<td") {
         return Some(html_table(text, tokens));
     }
-    // Honour a first line such as `sep=;`, with which Excel declares the separator.
-    let first = text.lines().next().unwrap_or_default().trim_matches('"').to_ascii_lowercase();
-    if let [b's', b'e', b'p', b'=', separator @ 0..0x80, ..] = first.as_bytes() {
-        return Some(parse_csv(text, *separator, tokens).into_iter().skip(1).collect());
+    if let Some(separator) = declared_separator(text) {
+        return Some(parse_csv(text, separator, tokens).into_iter().skip(1).collect());
     }
-    let messages = text.lines().filter_map(decode_email_text::sender).count();
-    let is_mailbox = messages * 2 > tokens.len();
-    let candidates = SEPARATORS.iter().rev().filter(|it| text.as_bytes().contains(it));
-    let scored =
-        candidates.map(|separator| parse_csv(text, *separator, tokens)).filter_map(|rows| {
-            let submitted = || rows.iter().filter(|row| !row.tokens.is_empty());
-            let header =
-                rows.iter().take_while(|row| row.tokens.is_empty()).find(|it| it.is_header());
-            let has_header = header.is_some_and(|header| {
-                header.non_empty_cells().count() > 1 && submitted().any(|row| row.cells.len() > 1)
-            });
-            let separated = submitted().filter(|row| row.has_own_token_cell()).count();
-            let is_alone =
-                |row: &&Row| !name_detection::has_content(&row.cells[row.tokens[0].cell]);
-            let score = (has_header, separated, submitted().filter(is_alone).count());
-            let is_table = has_header || (!is_mailbox && separated * 2 > submitted().count());
-            is_table.then_some((score, rows))
-        });
-    scored.max_by_key(|(score, _)| *score).map(|(_, rows)| rows)
+
+    // Treat the text as a mailbox if it has more than one sender line for every two tokens. A
+    // mailbox counts as a table only if it has a header row.
+    let emails = text.lines().filter_map(decode_email_text::sender).count();
+    let is_mailbox = emails * 2 > tokens.len();
+    let mut best_score = None;
+    let mut best_rows = None;
+    for separator in SEPARATORS {
+        if !text.as_bytes().contains(&separator) {
+            continue;
+        }
+        let rows = parse_csv(text, separator, tokens);
+        let score = TableScore::of(&rows, is_mailbox);
+        // `None`, which means not a table, is less than any score. On a tie, the earlier one wins.
+        if score > best_score {
+            best_score = score;
+            best_rows = Some(rows);
+        }
+    }
+    best_rows
+}
+
+/// Reads a first line such as `sep=;`, with which Excel declares the separator.
+fn declared_separator(text: &str) -> Option<u8> {
+    let first_line = text.lines().next()?.trim_matches('"').to_ascii_lowercase();
+    first_line.strip_prefix("sep=")?.bytes().next().filter(u8::is_ascii)
+}
+
+/// How well a separator splits the text into a table. The fields are compared in order.
+#[derive(PartialEq, PartialOrd)]
+struct TableScore {
+    has_header: bool,
+    /// The number of rows whose token is in a different cell from the name.
+    separate_tokens: usize,
+    /// The number of rows whose token is alone in its cell.
+    bare_tokens: usize,
+}
+
+impl TableScore {
+    /// Returns `None` if the rows are not a table.
+    fn of(rows: &[Row], is_mailbox: bool) -> Option<TableScore> {
+        let submissions: Vec<&Row> = rows.iter().filter(|row| !row.tokens.is_empty()).collect();
+        let header =
+            rows.iter().take_while(|row| row.tokens.is_empty()).find(|row| row.is_header());
+        // The rows are a table if a header with several cells precedes the tokens, or if most
+        // tokens are in a different cell from the name.
+        let has_header = header.is_some_and(|header| header.non_empty_cells().count() > 1)
+            && submissions.iter().any(|row| row.cells.len() > 1);
+        let separate_tokens =
+            submissions.iter().filter(|row| row.has_separate_token_cell()).count();
+        let bare_tokens = submissions.iter().filter(|row| row.has_bare_token_cell()).count();
+
+        let is_mostly_separate = separate_tokens * 2 > submissions.len();
+        let is_table = has_header || (is_mostly_separate && !is_mailbox);
+        is_table.then_some(TableScore { has_header, separate_tokens, bare_tokens })
+    }
 }
 
 /// Parses CSV. A quote that is never closed affects only its own line.
-fn parse_csv(text: &str, separator: u8, tokens: &[Token]) -> Vec<Row> {
+fn parse_csv(mut text: &str, separator: u8, tokens: &[Token]) -> Vec<Row> {
     let mut builder = csv::ReaderBuilder::new();
     builder.delimiter(separator).has_headers(false).flexible(true);
-    let (mut rows, mut rest, mut line) = (Vec::new(), text, 1);
-    let (tokens, mut record) = (&mut tokens.iter(), csv::StringRecord::new());
-    let mut reader = builder.from_reader(rest.as_bytes());
-    let mut done = 0;
+    let mut reader = builder.from_reader(text.as_bytes());
+    let mut record = csv::StringRecord::new();
+
+    let mut tokens = tokens.iter();
+    let mut rows = Vec::new();
+    let mut line = 1;
+    let mut previous_end = 0;
     // Reading cannot fail: the input is valid UTF-8 in memory, and records may differ in length.
     while reader.read_record(&mut record).unwrap_or(false) {
+        // The CSV reader skips empty lines, so count lines in the record's raw text.
         let end = reader.position().byte() as usize;
-        let raw = rest[done..end].trim_start_matches('\n');
-        line += end - done - raw.len();
-        let is_closed = |cell: &str| raw.contains(&format!("\"{}\"", cell.replace('"', "\"\"")));
-        if record.iter().all(|cell| !cell.contains('\n') || is_closed(cell)) {
-            rows.push(Row::new(line, record.iter(), tokens));
-            (done, line) = (end, line + raw.matches('\n').count());
+        let raw = text[previous_end..end].trim_start_matches('\n');
+        let start = end - raw.len();
+        let skipped_empty_lines = start - previous_end;
+        line += skipped_empty_lines;
+
+        if has_unclosed_quote(&record, raw) {
+            // Split the record's first line without regard to quotes, and start again after it.
+            let (first_line, after) =
+                text[start..].split_once('\n').unwrap_or((&text[start..], ""));
+            rows.push(Row::new(line, first_line.split(char::from(separator)), &mut tokens));
+            line += 1;
+            text = after;
+            reader = builder.from_reader(text.as_bytes());
+            previous_end = 0;
         } else {
-            let from_record = &rest[end - raw.len()..];
-            let (first, after) = from_record.split_once('\n').unwrap_or((from_record, ""));
-            rows.push(Row::new(line, first.split(char::from(separator)), tokens));
-            (rest, done, line) = (after, 0, line + 1);
-            reader = builder.from_reader(rest.as_bytes());
+            rows.push(Row::new(line, record.iter(), &mut tokens));
+            line += raw.matches('\n').count();
+            previous_end = end;
         }
     }
     rows
 }
 
-/// Parses an HTML table, which some platforms export with the extension `.xls`.
-fn html_table(text: &str, tokens: &[Token]) -> Vec<Row> {
-    let (tokens, mut line) = (&mut tokens.iter(), 1);
-    let rows = split_before(text, &["<tr"]).into_iter().enumerate().filter_map(|(index, row)| {
-        let cells = split_before(row, &["<td", "<th>", "<th "]);
-        let cells =
-            cells.iter().enumerate().filter(|(at, cell)| *at > 0 || cell.contains(TOKEN_MARK));
-        let parsed = Row::new(line, cells.map(|(_, cell)| *cell), tokens);
-        line += row.matches('\n').count();
-        (index > 0 || !parsed.tokens.is_empty()).then_some(parsed)
-    });
-    rows.collect()
+/// Returns whether a cell spans several lines without being properly quoted in the `raw` record.
+fn has_unclosed_quote(record: &csv::StringRecord, raw: &str) -> bool {
+    record.iter().filter(|cell| cell.contains('\n')).any(|cell| {
+        let quoted = format!("\"{}\"", cell.replace('"', "\"\""));
+        !raw.contains(&quoted)
+    })
 }
 
-/// Splits a text before each of `tags`, ignoring case.
+/// Parses an HTML table, which some platforms export with the extension `.xls`. Text before the
+/// first row, or before a row's first cell, is kept only if it has a token.
+fn html_table(text: &str, tokens: &[Token]) -> Vec<Row> {
+    let mut tokens = tokens.iter();
+    let mut rows = Vec::new();
+    let mut line = 1;
+    for (index, html) in split_before(text, &["<tr"]).into_iter().enumerate() {
+        let mut cells = split_before(html, &["<td", "<th>", "<th "]);
+        if !cells[0].contains(TOKEN_MARK) {
+            cells.remove(0);
+        }
+        let row = Row::new(line, cells.into_iter(), &mut tokens);
+        if index > 0 || !row.tokens.is_empty() {
+            rows.push(row);
+        }
+        line += html.matches('\n').count();
+    }
+    rows
+}
+
+/// Splits a text before each of `tags`, ignoring case. The first part is the text before any tag.
 fn split_before<'a>(text: &'a str, tags: &[&str]) -> Vec<&'a str> {
-    let lower = text.to_ascii_lowercase();
-    let starts = lower.match_indices('<').map(|(at, _)| at);
-    let starts = starts.filter(|at| tags.iter().any(|tag| lower[*at..].starts_with(tag)));
-    let bounds: Vec<usize> = [0].into_iter().chain(starts).chain([text.len()]).collect();
-    bounds.windows(2).map(|pair| &text[pair[0]..pair[1]]).collect()
+    let lower_case = text.to_ascii_lowercase();
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for (offset, _) in lower_case.match_indices('<') {
+        if tags.iter().any(|tag| lower_case[offset..].starts_with(tag)) {
+            parts.push(&text[start..offset]);
+            start = offset;
+        }
+    }
+    parts.push(&text[start..]);
+    parts
 }

@@ -77,36 +77,34 @@ const OPENING_WORDS: &str = "hi hello hey dear thanks thank regards cheers since
                         please sorry sent attached hallo liebe lieber danke viele bonjour merci \
                         cordialement hola gracias saludos";
 
-fn contains(list: &str, word: &str) -> bool {
-    list.split(' ').any(|known| known == word)
-}
-
-fn split(text: &str) -> impl Iterator<Item = String> {
-    text.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty()).map(str::to_lowercase)
-}
-
 /// Classifies a column heading. Returns `None` if it has an unknown word, apart from a remark in
 /// parentheses.
 pub(super) fn classify_heading(heading: &str) -> Option<Column> {
-    let heading = heading.split('(').next().unwrap_or_default();
-    let mut first: Option<usize> = None;
-    for word in split(heading).filter(|word| !contains(FILLERS, word)) {
-        let index = HEADING_KEYWORDS.iter().position(|(_, list)| contains(list, &word))?;
-        first = Some(first.map_or(index, |first| first.min(index)));
+    let before_remark = heading.split('(').next().unwrap_or_default();
+    let heading_words: Vec<String> = words(before_remark).collect();
+
+    // Find each word's position in `HEADING_KEYWORDS`. The earliest position decides the column.
+    let mut keyword_lists = Vec::new();
+    for word in heading_words.iter().filter(|word| !contains(FILLERS, word)) {
+        keyword_lists.push(HEADING_KEYWORDS.iter().position(|(_, list)| contains(list, word))?);
     }
-    let column = HEADING_KEYWORDS[first?].0;
-    let has = |wanted: Column| {
-        let lists = || HEADING_KEYWORDS.iter().filter(|(column, _)| *column == wanted);
-        split(heading).any(|word| lists().any(|(_, list)| contains(list, &word)))
-    };
+    let (column, _) = HEADING_KEYWORDS[*keyword_lists.iter().min()?];
+
+    let mentions = |column| heading_words.iter().any(|word| is_keyword_of(column, word));
     Some(match column {
-        Column::FirstName if has(Column::LastName) => Column::Name,
+        // `First and last name` is a full name.
+        Column::FirstName if mentions(Column::LastName) => Column::Name,
         // `First` or `Last` does not mean a name if the heading also has a keyword of another
         // column, as in `Last modified` or `First submission`.
-        Column::FirstName | Column::LastName if has(Column::Other) => Column::Other,
-        Column::FirstName | Column::LastName if has(Column::Token) => Column::Token,
+        Column::FirstName | Column::LastName if mentions(Column::Other) => Column::Other,
+        Column::FirstName | Column::LastName if mentions(Column::Token) => Column::Token,
         column => column,
     })
+}
+
+/// Returns whether a text is a known column heading.
+pub(super) fn is_heading(text: &str) -> bool {
+    classify_heading(text).is_some()
 }
 
 /// Returns whether a text starts like a status, such as `Submitted for grading` or `late`.
@@ -119,28 +117,49 @@ pub(super) fn is_remark(text: &str) -> bool {
 }
 
 /// Returns whether a text has a word that is typical of a title or a summary row.
-pub(super) fn is_title(text: &str) -> bool {
-    split(text)
-        .any(|word| contains(TITLE_WORDS, word.trim_end_matches(|c: char| c.is_ascii_digit())))
+pub(super) fn has_title_word(text: &str) -> bool {
+    words(text).any(|word| contains(TITLE_WORDS, without_number(&word)))
 }
 
 /// Returns whether a text starts like a greeting or a sentence.
 pub(super) fn is_prose(text: &str) -> bool {
     // Treat `Last, First` as a name even if it starts with a greeting word, as `Lieber, Anna` does.
-    if text
-        .split_once(", ")
-        .is_some_and(|(last, first)| !last.contains(' ') && first.starts_with(char::is_uppercase))
+    if let Some((last_name, first_name)) = text.split_once(", ")
+        && !last_name.contains(' ')
+        && first_name.starts_with(char::is_uppercase)
     {
         return false;
     }
-    let mut words = split(text);
-    match words.next().as_deref() {
-        Some("best" | "kind") => words.next().map_or(text.ends_with(','), |it| it == "regards"),
-        first => first.is_some_and(|word| contains(OPENING_WORDS, word)),
+
+    let mut words = words(text);
+    let Some(first) = words.next() else { return false };
+    if first == "best" || first == "kind" {
+        // These count only as a sign-off: `Best regards`, or `Best,` alone.
+        return words.next().map_or(text.ends_with(','), |second| second == "regards");
     }
+    contains(OPENING_WORDS, &first)
 }
 
 /// Returns whether a heading has the word `name`, also with a number as in `Name1`.
 pub(super) fn mentions_name(heading: &str) -> bool {
-    split(heading).any(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()) == "name")
+    words(heading).any(|word| without_number(&word) == "name")
+}
+
+fn is_keyword_of(wanted: Column, word: &str) -> bool {
+    HEADING_KEYWORDS.iter().any(|(column, list)| *column == wanted && contains(list, word))
+}
+
+fn contains(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
+}
+
+/// Splits a text into lower-case words.
+fn words(text: &str) -> impl Iterator<Item = String> {
+    text.split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .map(str::to_lowercase)
+}
+
+fn without_number(word: &str) -> &str {
+    word.trim_end_matches(|c: char| c.is_ascii_digit())
 }

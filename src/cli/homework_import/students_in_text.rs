@@ -1,114 +1,184 @@
 //! Finds the students in a list without columns: typed lines, a chat log or email messages.
+//!
+//! Each line is a `Row` with a single cell. A student's name is on the same line as their replay
+//! token, on the line above or below it, or in the `From:` line of their email.
+//!
+//! A *replay token* is the long word that a student hands in. In the text of a line, the
+//! placeholder `TOKEN_MARK` has replaced it.
+
+use itertools::Itertools;
 
 use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::Row;
-use super::{SubmissionList, decode_email_text, name_detection, spreadsheet_header_words};
+use super::spreadsheet_header_words::{self, Column};
+use super::{SubmissionList, decode_email_text, name_detection};
 
 /// Minimum number of words in a line that is taken for a sentence.
 const SENTENCE_WORDS_MIN: usize = 7;
 
 /// Adds the students in `lines` to the list.
 pub(super) fn add_students(lines: &[Row], list: &mut SubmissionList) {
-    let has_hash_ids = lines.iter().any(|it| !it.tokens.is_empty() && it.cell(0).starts_with('#'));
-    let is_used = |line: &&Row| !line.is_blank() && !line.is_comment(has_hash_ids);
-    let lines: Vec<&Row> = lines.iter().filter(is_used).collect();
-    for part in lines.chunk_by(|_, next| sender(next).is_none()) {
-        match sender(part[0]) {
-            Some(sender) => read_message(part, sender, list),
-            None => read_lines(part, list),
+    // If submissions start with an ID such as `#ada`, a leading `#` need not mean a comment.
+    let has_hash_ids =
+        lines.iter().any(|line| !line.tokens.is_empty() && line.cell(0).starts_with('#'));
+    let lines: Vec<&Row> =
+        lines.iter().filter(|line| !line.is_blank() && !line.is_comment(has_hash_ids)).collect();
+
+    // A line that names a sender starts a new section.
+    for section in lines.chunk_by(|_, next| sender(next).is_none()) {
+        match sender(section[0]) {
+            Some(sender) => read_email(section, sender, list),
+            None => read_lines(section, list),
         }
     }
 }
 
 fn sender(line: &Row) -> Option<&str> {
-    decode_email_text::sender(&line.cells[0]).filter(|_| line.tokens.is_empty())
+    if !line.tokens.is_empty() {
+        return None;
+    }
+    decode_email_text::sender(&line.cells[0])
 }
 
 /// Reads one email. Its replay tokens are credited to the sender, unless the body is itself a list
 /// of names and tokens.
-fn read_message(lines: &[&Row], sender: &str, list: &mut SubmissionList) {
-    let submitted: Vec<&Row> = lines.iter().copied().filter(|it| !it.tokens.is_empty()).collect();
-    let has_name = |line: &&Row| name_detection::is_name(&student_name(line));
-    let named = submitted.iter().copied().filter(has_name).count();
-    let (sender, address) =
-        (name_detection::extract_name(sender), name_detection::email(sender).unwrap_or_default());
-    let has_word = |line: &&&Row| {
-        name_detection::could_be_name(&student_name(line)) && !student_name(line).contains(' ')
-    };
-    let is_list = submitted.len() > 2 || named > 1 || submitted.iter().filter(has_word).count() > 1;
-    if is_list || (named == 1 && !sender.contains(&student_name(submitted[0]))) {
-        return read_lines(&lines[1..], list);
-    }
-    if submitted.is_empty() {
-        list.add(lines[0], &sender, address);
-    }
-    for line in submitted {
-        list.add(line, &sender, address);
+fn read_email(lines: &[&Row], sender: &str, list: &mut SubmissionList) {
+    let name = name_detection::extract_name(sender);
+    let address = name_detection::email(sender).unwrap_or_default();
+    let token_lines: Vec<&Row> =
+        lines.iter().copied().filter(|line| !line.tokens.is_empty()).collect();
+
+    if token_lines.is_empty() {
+        list.add(lines[0], &name, address);
+    } else if is_list_of_students(&token_lines, &name) {
+        read_lines(&lines[1..], list);
+    } else {
+        for line in token_lines {
+            list.add(line, &name, address);
+        }
     }
 }
 
+/// Returns whether the lines of an email that have tokens belong to students other than its sender.
+fn is_list_of_students(token_lines: &[&Row], sender_name: &str) -> bool {
+    let names: Vec<String> = token_lines.iter().map(|line| student_name(line)).collect();
+    let capitalised_names = names.iter().filter(|name| name_detection::is_name(name)).count();
+    let one_word_names = names
+        .iter()
+        .filter(|name| name_detection::could_be_name(name) && !name.contains(' '))
+        .count();
+
+    // The email is a list if it has three or more token lines, two names, or a single
+    // capitalised name while its first token line does not name the sender.
+    let has_several_students = names.len() > 2 || capitalised_names > 1 || one_word_names > 1;
+    let names_another_student = capitalised_names == 1 && !sender_name.contains(&names[0]);
+    has_several_students || names_another_student
+}
+
+/// Reads lines that are not an email, and pairs each lone token with a name on an adjacent line.
 fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
-    let is_bare = |line: &Row| {
-        !line.tokens.is_empty() && student_name(line).is_empty() && student_id(line).is_empty()
-    };
-    let submitted = || lines.iter().filter(|line| !line.tokens.is_empty());
-    let first = submitted().next().map_or(0, |line| line.line);
-    let names_have_digits = submitted().any(|line| name_detection::has_digit(&student_name(line)));
-    let is_label = |line: &Row| {
-        line.tokens.is_empty()
-            && !is_other_text(line)
-            && !name_detection::is_title(&student_name(line), line.line < first, names_have_digits)
-    };
-    // Detect the layout in which each student's name is on the line below their token.
-    let is_name_below = lines.chunks(2).all(|it| matches!(it, [a, b] if is_bare(a) && is_label(b)));
-    let mut rest = lines;
-    // Skip the first line if it looks like a title: a blank line sets it apart, whereas the next
-    // two lines are adjacent.
-    if let [title, a, b, ..] = lines
-        && title.tokens.is_empty()
-        && title.cells[0].contains(' ')
-        && student_id(title).is_empty()
-        && (a.line > title.line + 1 && b.line == a.line + 1)
-        && !is_bare(a)
-        && is_label(title)
-    {
-        list.note_skipped_row(title);
-        rest = &lines[1..];
+    let section = Section::of(lines);
+    // Names normally come before their tokens. Take the name from the line below only if all lines
+    // alternate that way: token, name, token, name.
+    let are_names_below_tokens = lines.chunks(2).all(|chunk| {
+        matches!(chunk, [upper, lower] if is_lone_token(upper) && section.is_lone_name(lower))
+    });
+    if are_names_below_tokens {
+        for (token_line, name_line) in lines.iter().tuples() {
+            list.add(token_line, &student_name(name_line), student_id(name_line));
+        }
+        return;
     }
-    while let [line, after @ ..] = rest {
-        rest = after;
-        match after.first() {
-            Some(next) if is_name_below => {
-                list.add(line, &student_name(next), student_id(next));
-                rest = &after[1..];
-            }
-            Some(next) if is_label(line) && is_bare(next) => {
-                list.add(next, &student_name(line), student_id(line));
-                rest = &after[1..];
-            }
-            _ if !line.tokens.is_empty() => add_line(line, list),
-            _ if is_label(line) => list.add(line, &student_name(line), student_id(line)),
-            _ if (is_header(line) && line.line < first)
-                || decode_email_text::is_header(&line.cells[0]) => {}
-            _ => list.note_skipped_row(line),
+
+    let mut lines_left = lines.iter().peekable();
+    if section.starts_with_title(lines) {
+        list.note_skipped_row(lines[0]);
+        lines_left.next();
+    }
+    while let Some(line) = lines_left.next() {
+        if !line.tokens.is_empty() {
+            add_line(line, list);
+        } else if section.is_lone_name(line) {
+            // Without a token on the next line, this is a student who submitted nothing.
+            let token_line = lines_left.next_if(|next| is_lone_token(next)).unwrap_or(line);
+            list.add(token_line, &student_name(line), student_id(line));
+        } else if !section.is_header(line) {
+            list.note_skipped_row(line);
         }
     }
+}
+
+/// The facts about a group of lines that decide how each of them is read.
+struct Section {
+    /// The number of the first line that has a token, or 0 if none has.
+    first_token_line: usize,
+    /// Whether any student's name has a digit. If so, a number does not mark a line as a title.
+    names_have_digits: bool,
+}
+
+impl Section {
+    fn of(lines: &[&Row]) -> Section {
+        let mut token_lines = lines.iter().filter(|line| !line.tokens.is_empty()).peekable();
+        Section {
+            first_token_line: token_lines.peek().map_or(0, |line| line.line),
+            names_have_digits: token_lines
+                .any(|line| name_detection::has_digit(&student_name(line))),
+        }
+    }
+
+    /// Returns whether a line names a student, but has no token.
+    fn is_lone_name(&self, line: &Row) -> bool {
+        let is_above = line.line < self.first_token_line;
+        line.tokens.is_empty()
+            && !is_other_text(line)
+            && !name_detection::is_title(&student_name(line), is_above, self.names_have_digits)
+    }
+
+    /// Returns whether a line is a column heading above the tokens, or a header field of an email.
+    fn is_header(&self, line: &Row) -> bool {
+        let text = &line.cells[0];
+        (line.line < self.first_token_line && spreadsheet_header_words::is_heading(text))
+            || decode_email_text::is_header(text)
+    }
+
+    /// Returns whether the first line could be a name, but is more likely a title: a blank line
+    /// sets it apart, whereas the next two lines are adjacent.
+    fn starts_with_title(&self, lines: &[&Row]) -> bool {
+        let [first, second, third, ..] = lines else { return false };
+        let is_set_apart = second.line > first.line + 1 && third.line == second.line + 1;
+        is_set_apart
+            && self.is_lone_name(first)
+            && first.cells[0].contains(' ')
+            && student_id(first).is_empty()
+            && !is_lone_token(second)
+    }
+}
+
+/// Returns whether a line has a token, but no name or ID.
+fn is_lone_token(line: &Row) -> bool {
+    !line.tokens.is_empty() && is_anonymous(line)
+}
+
+fn is_anonymous(line: &Row) -> bool {
+    student_name(line).is_empty() && student_id(line).is_empty()
 }
 
 /// Adds a submission for each replay token on a line. If a name appears between two tokens, the
 /// second token is credited to that student.
 fn add_line(line: &Row, list: &mut SubmissionList) {
-    let (mut name, mut id) = (student_name(line), student_id(line));
-    let parts: Vec<&str> = line.cells[0].split(TOKEN_MARK).collect();
+    let mut name = student_name(line);
+    let mut id = student_id(line);
+    let texts_between_tokens: Vec<&str> = line.cells[0].split(TOKEN_MARK).collect();
+    // If the line starts with a token, the names follow their tokens, so the text before a token
+    // does not name its student.
+    let is_name_first = name_detection::has_content(texts_between_tokens[0]);
     for token in &line.tokens {
-        let before = name_detection::extract_name(
-            parts.get(token.index_in_cell).copied().unwrap_or_default(),
-        );
-        if token.index_in_cell > 0
-            && name_detection::has_content(parts[0])
-            && name_detection::is_name(&before)
-        {
-            (name, id) = (before, "");
+        let text_before =
+            texts_between_tokens.get(token.index_in_cell).copied().unwrap_or_default();
+        let name_before = name_detection::extract_name(text_before);
+        if token.index_in_cell > 0 && is_name_first && name_detection::is_name(&name_before) {
+            name = name_before;
+            id = "";
         }
         list.add_entry(line.line, &name, id, Some(&token.text));
     }
@@ -116,36 +186,34 @@ fn add_line(line: &Row, list: &mut SubmissionList) {
 
 /// Returns the student's name on a line: the text before the replay token, or else after it.
 fn student_name(line: &Row) -> String {
-    let is_name = |name: &String| {
-        name_detection::has_content(name)
-            && spreadsheet_header_words::classify_heading(name)
-                != Some(spreadsheet_header_words::Column::Token)
-    };
     line.cells[0]
         .split(TOKEN_MARK)
         .map(name_detection::extract_name)
-        .find(is_name)
+        .find(|name| name_detection::has_content(name) && !is_token_label(name))
         .unwrap_or_default()
+}
+
+/// Returns whether a text only introduces the token, as `my solution` does.
+fn is_token_label(text: &str) -> bool {
+    spreadsheet_header_words::classify_heading(text) == Some(Column::Token)
 }
 
 fn student_id(line: &Row) -> &str {
     name_detection::email(&line.cells[0]).unwrap_or_default()
 }
 
-fn is_header(line: &Row) -> bool {
-    spreadsheet_header_words::classify_heading(&line.cells[0]).is_some()
-}
-
 /// Returns whether a line without a replay token is a header, prose or part of a link, and so does
 /// not name a student.
 fn is_other_text(line: &Row) -> bool {
-    let (text, name) = (&line.cells[0], student_name(line));
-    let is_capitalised = name.rsplit(' ').next().is_some_and(name_detection::is_name);
-    let is_link_tail = !text.contains(' ') && text.contains(['%', '&', '=']);
-    is_header(line)
+    let text = &line.cells[0];
+    let name = student_name(line);
+    let ends_like_name = name.rsplit(' ').next().is_some_and(name_detection::is_name);
+    let is_sentence = name.split(' ').count() >= SENTENCE_WORDS_MIN && !ends_like_name;
+    let is_end_of_link = !text.contains(' ') && text.contains(['%', '&', '=']);
+    spreadsheet_header_words::is_heading(text)
         || decode_email_text::is_header(text)
-        || is_link_tail
         || spreadsheet_header_words::is_prose(text)
-        || (name.split(' ').count() >= SENTENCE_WORDS_MIN && !is_capitalised)
-        || (name.is_empty() && student_id(line).is_empty())
+        || is_sentence
+        || is_end_of_link
+        || is_anonymous(line)
 }

@@ -1,5 +1,10 @@
-//! JSON output for one causal chain: its faults, errors, failures and remedies, and when the
-//! failure became likely.
+//! JSON output for one causal chain. `docs/json.md` describes the fields, whose names are released
+//! and so cannot change.
+//!
+//! A *causal chain* explains one *finding*, which is a property checker's report of a problem. It
+//! leads from the injected faults through internal errors to the failures that clients saw. A
+//! *containment* is a mechanism that limited the damage, and a *remedy* is a configuration change
+//! that a rerun tried as a fix.
 
 use serde::Serialize;
 
@@ -12,22 +17,15 @@ use crate::lab::{Change, Replay, Session};
 use crate::oracles::{Finding, Severity};
 
 #[derive(Debug, Serialize)]
-struct FindingJson {
-    property: &'static str,
-    grade: &'static str,
-    subject: String,
-    at_us: u64,
-    text: String,
-}
-
-#[derive(Debug, Serialize)]
 pub struct ChainJson {
     finding: FindingJson,
-    faults: Vec<Cause>,
+    faults: Vec<CauseJson>,
     errors: Vec<ErrorJson>,
     failures: Vec<FindingJson>,
     containment: Vec<ContainmentJson>,
+    /// Whether the chain blames a fault, and reruns confirmed every fault that it blames.
     confirmed: bool,
+    /// The chain in English.
     told: Vec<String>,
     /// Names of the latent conditions without which the failure would not have happened.
     dormant: Vec<String>,
@@ -37,6 +35,15 @@ pub struct ChainJson {
     helps: Vec<String>,
     /// The failure probability over time; null if it was not estimated.
     decided: Option<FailureProbabilityJson>,
+}
+
+#[derive(Debug, Serialize)]
+struct FindingJson {
+    property: &'static str,
+    grade: &'static str,
+    subject: String,
+    at_us: u64,
+    text: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -86,8 +93,9 @@ struct ProbabilitySampleJson {
     of: u32,
 }
 
+/// A fault that the chain blames.
 #[derive(Debug, Serialize)]
-struct Cause {
+struct CauseJson {
     id: String,
     label: String,
     confirmed: &'static str,
@@ -101,6 +109,42 @@ struct ContainmentJson {
 }
 
 impl ChainJson {
+    /// Builds the JSON object for a causal chain and its remedies.
+    pub fn of(
+        explained: &ExplainedChain,
+        session: &Session,
+        remedies: Option<&Remedies>,
+    ) -> ChainJson {
+        let chain = &explained.chain;
+        // A `Deviation` is a tolerated error, so no remedies are listed for it.
+        let is_violation = chain.finding.grade != Severity::Deviation;
+        let tried = match remedies {
+            Some(remedies) if is_violation => remedies.of(chain),
+            _ => Vec::new(),
+        };
+        // The latent condition is the weakness that the best preventive change would remove.
+        let latent_conditions = Remedies::best_preventive_change(chain, &tried)
+            .iter()
+            .map(|change| change.weakness_id(&as_written(session)))
+            .collect();
+        let probability = explained.probability.as_ref();
+
+        ChainJson {
+            finding: FindingJson::of(&chain.finding),
+            faults: causes(chain, session),
+            errors: errors(explained),
+            failures: chain.failures.iter().map(FindingJson::of).collect(),
+            containment: chain.containment.iter().map(ContainmentJson::of).collect(),
+            confirmed: is_confirmed(chain),
+            told: chain.tell(session),
+            dormant: latent_conditions,
+            helps: remedy_search::tell(&tried),
+            decided: probability
+                .map(|probability| FailureProbabilityJson::of(probability, session, chain)),
+            remedies: tried.iter().map(|remedy| RemedyJson::of(remedy, remedies)).collect(),
+        }
+    }
+
     /// Iterates over the human-readable strings of the chain, skipping ID fields.
     pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         let errors = self.errors.iter_mut().map(|error| &mut error.finding);
@@ -108,11 +152,41 @@ impl ChainJson {
         findings
             .map(|finding| &mut finding.text)
             .chain(self.faults.iter_mut().map(|cause| &mut cause.label))
-            .chain(self.containment.iter_mut().map(|container| &mut container.text))
-            .chain(self.decided.iter_mut().map(|decided| &mut decided.text))
+            .chain(self.containment.iter_mut().map(|containment| &mut containment.text))
+            .chain(self.decided.iter_mut().map(|probability| &mut probability.text))
             .chain(&mut self.told)
             .chain(&mut self.helps)
     }
+}
+
+fn causes(chain: &Chain, session: &Session) -> Vec<CauseJson> {
+    let injected = session.faults();
+    let mut causes = Vec::new();
+    for cause in &chain.faults {
+        let fault = injected.iter().find(|(fault, _)| fault.id == cause.fault);
+        causes.push(CauseJson {
+            id: cause.fault.to_string(),
+            label: fault.map_or_else(String::new, |(fault, _)| faults::label(&fault.spec)),
+            confirmed: confirmation_id(cause.confirmed),
+        });
+    }
+    causes
+}
+
+fn errors(explained: &ExplainedChain) -> Vec<ErrorJson> {
+    let errors = explained.chain.errors.iter().zip(&explained.cleared_at);
+    errors
+        .map(|(error, cleared_at)| ErrorJson {
+            finding: FindingJson::of(error),
+            until_us: cleared_at.map(|at| at.0),
+        })
+        .collect()
+}
+
+fn is_confirmed(chain: &Chain) -> bool {
+    let mut causes = chain.faults.iter();
+    !chain.faults.is_empty()
+        && causes.all(|cause| matches!(cause.confirmed, Confirmed::ButFor | Confirmed::Minimal))
 }
 
 impl FindingJson {
@@ -127,68 +201,31 @@ impl FindingJson {
     }
 }
 
-impl FailureProbabilityJson {
-    fn of(
-        decided: &FailureProbability,
-        session: &Session,
-        chain: &Chain,
-    ) -> FailureProbabilityJson {
-        let odds = decided.odds().into_iter();
-        FailureProbabilityJson {
-            at_us: decided.moment().map(|at| at.0),
-            odds: odds
-                .map(|o| ProbabilitySampleJson { at_us: o.at.0, failed: o.failed, of: o.of })
-                .collect(),
-            text: decided.tell(session, chain),
+impl ContainmentJson {
+    fn of(containment: &Containment) -> ContainmentJson {
+        ContainmentJson {
+            by: containment.by,
+            text: containment.text.clone(),
+            confirmed: containment.confirmed,
         }
     }
 }
 
-impl ChainJson {
-    /// Builds the JSON object for a causal chain and its remedies.
-    pub fn of(
-        explained: &ExplainedChain,
+impl FailureProbabilityJson {
+    fn of(
+        probability: &FailureProbability,
         session: &Session,
-        remedies: Option<&Remedies>,
-    ) -> ChainJson {
-        let (chain, known) = (&explained.chain, session.faults());
-        let causes = chain.faults.iter().map(|named| {
-            let fault = known.iter().find(|(fault, _)| fault.id == named.fault);
-            Cause {
-                id: named.fault.to_string(),
-                label: fault.map_or_else(String::new, |(fault, _)| faults::label(&fault.spec)),
-                confirmed: confirmation_id(named.confirmed),
-            }
+        chain: &Chain,
+    ) -> FailureProbabilityJson {
+        let samples = probability.odds().into_iter().map(|sample| ProbabilitySampleJson {
+            at_us: sample.at.0,
+            failed: sample.failed,
+            of: sample.of,
         });
-        let container = |stopped: &Containment| ContainmentJson {
-            by: stopped.by,
-            text: stopped.text.clone(),
-            confirmed: stopped.confirmed,
-        };
-        let errors = chain.errors.iter().zip(&explained.cleared_at).map(|(error, end)| ErrorJson {
-            finding: FindingJson::of(error),
-            until_us: end.map(|end| end.0),
-        });
-        let fails = chain.finding.grade != Severity::Deviation;
-        let remedies = remedies.filter(|_| fails);
-        let tried = remedies.map_or_else(Vec::new, |remedies| remedies.of(chain));
-        let latent = Remedies::best_preventive_change(chain, &tried);
-        let sure = |c: Confirmed| matches!(c, Confirmed::ButFor | Confirmed::Minimal);
-        ChainJson {
-            finding: FindingJson::of(&chain.finding),
-            faults: causes.collect(),
-            errors: errors.collect(),
-            failures: chain.failures.iter().map(FindingJson::of).collect(),
-            containment: chain.containment.iter().map(container).collect(),
-            confirmed: !chain.faults.is_empty() && chain.faults.iter().all(|f| sure(f.confirmed)),
-            told: chain.tell(session),
-            dormant: latent.iter().map(|change| change.weakness_id(&as_written(session))).collect(),
-            helps: remedy_search::tell(&tried),
-            decided: explained
-                .probability
-                .as_ref()
-                .map(|d| FailureProbabilityJson::of(d, session, chain)),
-            remedies: tried.iter().map(|remedy| RemedyJson::of(remedy, remedies)).collect(),
+        FailureProbabilityJson {
+            at_us: probability.moment().map(|at| at.0),
+            odds: samples.collect(),
+            text: probability.tell(session, chain),
         }
     }
 }
@@ -199,17 +236,18 @@ impl RemedyJson {
             Change::Switch { switch, on } => (Some(switch), Some(on)),
             _ => (None, None),
         };
-        let opened = remedies.and_then(|remedies| remedies.open(&remedy.change));
+        let (remaining_failures, original_failures) = remedy.left;
+        let rerun = remedies.and_then(|remedies| remedies.open(&remedy.change));
         RemedyJson {
             change: remedy.change.id(),
             switch,
             on,
             outcome: remedy.outcome.word(),
-            left: remedy.left.0,
-            of: remedy.left.1,
+            left: remaining_failures,
+            of: original_failures,
             breaks: remedy.breaks.clone(),
             price: remedy.price,
-            token: opened.map_or_else(String::new, |session| Replay::of(&session).to_token()),
+            token: rerun.map_or_else(String::new, |session| Replay::of(&session).to_token()),
         }
     }
 }

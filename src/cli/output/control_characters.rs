@@ -8,11 +8,12 @@ const REPLACEMENT: char = char::REPLACEMENT_CHARACTER;
 
 /// Replaces all control characters except tabs and line endings.
 pub(crate) fn printable(text: &str) -> String {
-    let show = |(at, c): (usize, char)| {
+    let mut printable = String::with_capacity(text.len());
+    for (at, c) in text.char_indices() {
         let is_layout = matches!(c, '\n' | '\t') || text[at..].starts_with("\r\n");
-        if c.is_control() && !is_layout { REPLACEMENT } else { c }
-    };
-    text.char_indices().map(show).collect()
+        printable.push(if c.is_control() && !is_layout { REPLACEMENT } else { c });
+    }
+    printable
 }
 
 /// Sanitises text for a single line or table cell. Tabs and line endings become spaces.

@@ -1,97 +1,145 @@
 //! Command output for an incident: the text and JSON reports of `run`, and the experiment table.
+//!
+//! An *incident* is a model of a real outage, and its *figures* are statistics such as the outage's
+//! length. The *baseline* is the run with the incident's own scenario and seed, which is compared
+//! with the documented facts. Any other run, such as one with a *what-if* (a change to the
+//! scenario), is compared with the baseline.
+//!
+//! A *step* is one event of the outage. The report has a table of steps and a table of figures:
+//!
+//! ```text
+//!    UTC class          role         step                                          source
+//! before software bug   latent fault The audit tool would pass a harmful command*  Meta
+//! ~15:41 correlated     error        One rule makes edge sites withdraw BGP routes Meta
+//!
+//!                    simulated   documented
+//! DNS outage         5 h 30 min  5 h 30 min (Cloudflare; model fitted)
+//! ```
+//!
+//! The incident's own methods call the baseline the *actual run*, and the experiment table calls it
+//! the *replay*. A figure's field `is` says which statistic it measures.
 
 use std::fmt::Write as _;
 
+use itertools::Itertools;
 use serde::Serialize;
-
-use super::text_layout::{padded, paragraph, wrap_hanging};
-use crate::incidents::{Incident, IncidentRun, Occurrence, Statistic};
 use unicode_width::UnicodeWidthStr;
 
+use super::text_layout::{padded, paragraph, wrap_hanging};
 use crate::english;
 use crate::experiments::studies::incident_what_ifs::UNFINISHED;
 use crate::experiments::{Outcome, Row};
+use crate::incidents::{Incident, IncidentRun, Occurrence, Statistic};
 use crate::lab::Session;
 use crate::sim::collections::SmallMap;
+
+/// The number of figures that follow the headline.
+const HEADLINE_FIGURES: usize = 3;
+/// A step whose text is wider than this is listed with its short text.
+const STEP_WIDTH_MAX: usize = 45;
 
 /// Formats the text report of a simulated incident: its headline, timeline, figures and sources,
 /// with times in UTC.
 pub fn report(incident: &'static Incident, session: &Session) -> String {
-    let (day, is_real) =
-        (IncidentRun::from_session(incident, session), incident.is_actual_run(session));
-    let (clock, seed) = (&incident.clock, session.seed());
-    let figures = incident.figures.iter().take(3);
-    let figures: Vec<String> =
-        figures.map(|(_, f)| format!("{}: {}", f.label, day.statistic_text(&f.is))).collect();
-    let headline =
-        day.case(&incident.headlines).map(|case| day.fill_template(&case.says)).unwrap_or_default();
-    let lead = format!("{headline} at {} UTC  ", clock.label_at(day.current_sample()));
-    let mut text = wrap_hanging(&lead, &figures.join("; ")) + "\n";
-    let what_ifs = incident.applied_what_ifs(session.scenario()).unwrap_or_default();
-    let run = match (is_real, incident.seed_is_chosen) {
-        (true, true) => "chosen because its run is close to the sources".to_owned(),
-        (true, false) => "the baseline".to_owned(),
-        _ if what_ifs.is_empty() => "not the baseline".to_owned(),
-        _ => format!("what if: {}", incident.what_if_titles(&what_ifs)),
-    };
-    let digest = session.digest();
-    text += &paragraph(&format!(
-        "{}, simulated from {} UTC; digest {digest:016x}",
-        incident.title, clock.starts
-    ));
-    text += &paragraph(&format!("Seed {seed}, {run}."));
-    text.extend(what_ifs.iter().map(|index| paragraph(&incident.what_ifs[*index].description())));
-    if !what_ifs.is_empty()
-        && day.is_over()
-        && seed == incident.seed
-        && session.commands().is_empty()
-    {
-        text += &paragraph(&format!("Result: {}", day.what_if_result(&what_ifs)));
-    }
-    text += &cascade_table(&day, is_real);
-    let real = (!is_real).then(|| incident.actual_run().until(day.current_sample()));
-    let heads = ["", "simulated", if is_real { "documented" } else { "in the baseline" }];
-    let mut rows = vec![heads.map(str::to_owned).to_vec()];
-    for (name, figure) in incident.figures.iter() {
-        let other = real.as_ref().map(|real| real.statistic_text(&figure.is));
-        let other = other.or_else(|| incident.documented_value(name)).unwrap_or_default();
-        rows.push(vec![figure.label.clone(), day.statistic_text(&figure.is), other]);
-    }
-    text += &columns(&rows, "  ");
+    let run = IncidentRun::from_session(incident, session);
+    let is_baseline = incident.is_actual_run(session);
+
+    let mut text = headline(&run) + "\n";
+    text += &describe_run(&run, session, is_baseline);
+    text += &timeline_table(&run, is_baseline);
+    text += &figures_table(&run, is_baseline);
     text.push('\n');
-    text.extend(incident.fitted.iter().map(|fitted| paragraph(fitted)));
-    text.extend(
-        incident.sources.iter().map(|source| wrap_hanging("Source: ", &incident.cite(&source.by))),
-    );
+    // Disclose the model's parameters that no source documents.
+    for fitted_parameter in &incident.fitted {
+        text += &paragraph(fitted_parameter);
+    }
+    for source in &incident.sources {
+        text += &wrap_hanging("Source: ", &incident.cite(&source.by));
+    }
     text
 }
 
-fn cascade_table(day: &IncidentRun, is_real: bool) -> String {
-    let incident = day.incident;
-    let width = incident.time_width();
-    let heads = [
-        &*format!("{:>width$}", "UTC"),
-        "class",
-        "role",
-        "step",
-        if is_real { "source" } else { "baseline" },
-    ];
-    let mut rows = vec![heads.map(str::to_owned).to_vec()];
-    let real = (!is_real).then(|| incident.actual_run());
-    for Occurrence { step: index, .. } in day.timeline() {
-        let step = incident.step(index);
-        let (time, last) = match &real {
-            None => (day.time_label(index), day.source_label(index)),
-            Some(real) => {
-                let there = real.occurred_at(index).map(|_| real.plain_time(index));
-                (day.plain_time(index), there.unwrap_or_else(|| "no".to_owned()))
-            }
-        };
-        let description = day.step_label(index, day.step_label(index, false).width() > 45);
-        let (class, role) = (step.class_title().to_owned(), step.role_title().to_owned());
-        rows.push(vec![format!("{time:>width$}"), class, role, description, last]);
+/// Formats the state at the end of the run, followed by the first few figures.
+fn headline(run: &IncidentRun) -> String {
+    let incident = run.incident;
+    // The state, such as `RECOVERED`, is the first of the headlines whose condition holds.
+    let state =
+        run.case(&incident.headlines).map(|case| run.fill_template(&case.says)).unwrap_or_default();
+    let time = incident.clock.label_at(run.current_sample());
+    let figures = incident
+        .figures
+        .iter()
+        .take(HEADLINE_FIGURES)
+        .map(|(_, figure)| format!("{}: {}", figure.label, run.statistic_text(&figure.is)))
+        .join("; ");
+    wrap_hanging(&format!("{state} at {time} UTC  "), &figures)
+}
+
+/// Says which run this is: its incident, digest, seed and what-ifs.
+fn describe_run(run: &IncidentRun, session: &Session, is_baseline: bool) -> String {
+    let incident = run.incident;
+    let seed = session.seed();
+    let what_ifs = incident.applied_what_ifs(session.scenario()).unwrap_or_default();
+    let relation_to_baseline = if is_baseline && incident.seed_is_chosen {
+        "chosen because its run is close to the sources".to_owned()
+    } else if is_baseline {
+        "the baseline".to_owned()
+    } else if what_ifs.is_empty() {
+        "not the baseline".to_owned()
+    } else {
+        format!("what if: {}", incident.what_if_titles(&what_ifs))
+    };
+
+    let mut text = paragraph(&format!(
+        "{}, simulated from {} UTC; digest {:016x}",
+        incident.title,
+        incident.clock.starts,
+        session.digest()
+    ));
+    text += &paragraph(&format!("Seed {seed}, {relation_to_baseline}."));
+    for &index in &what_ifs {
+        text += &paragraph(&incident.what_ifs[index].description());
     }
-    let times = if is_real {
+
+    // Credit the result to the what-ifs only if the seed is the baseline's and the user did not
+    // intervene.
+    let differs_only_by_what_ifs =
+        !what_ifs.is_empty() && seed == incident.seed && session.commands().is_empty();
+    if differs_only_by_what_ifs && run.is_over() {
+        text += &paragraph(&format!("Result: {}", run.what_if_result(&what_ifs)));
+    }
+    text
+}
+
+/// Lists the steps that occurred, each with its source or with its time in the baseline.
+fn timeline_table(run: &IncidentRun, is_baseline: bool) -> String {
+    let incident = run.incident;
+    let baseline = (!is_baseline).then(|| incident.actual_run());
+    let time_width = incident.time_width();
+    let time_heading = format!("{:>time_width$}", "UTC");
+    let reference_heading = if is_baseline { "source" } else { "baseline" };
+    let headings = [time_heading.as_str(), "class", "role", "step", reference_heading];
+
+    let mut rows = vec![headings.map(str::to_owned).to_vec()];
+    for Occurrence { step: index, .. } in run.timeline() {
+        let step = incident.step(index);
+        let time = if is_baseline { run.time_label(index) } else { run.plain_time(index) };
+        let reference = match &baseline {
+            None => run.source_label(index),
+            Some(baseline) if baseline.occurred_at(index).is_some() => baseline.plain_time(index),
+            // The step does not occur in the baseline.
+            Some(_) => "no".to_owned(),
+        };
+        rows.push(vec![
+            format!("{time:>time_width$}"),
+            step.class_title().to_owned(),
+            step.role_title().to_owned(),
+            fitting_step_label(run, index),
+            reference,
+        ]);
+    }
+
+    let times = if is_baseline {
         "A time with ~ is simulated, and the others are documented."
     } else {
         "All times are simulated."
@@ -99,13 +147,37 @@ fn cascade_table(day: &IncidentRun, is_real: bool) -> String {
     columns(&rows, " ") + &paragraph(&format!("The scenario dictates a step with *. {times}"))
 }
 
+/// Returns a step's full text or, if that is too wide for the table, its short text.
+fn fitting_step_label(run: &IncidentRun, index: usize) -> String {
+    let full_label = run.step_label(index, false);
+    let use_short_text = full_label.width() > STEP_WIDTH_MAX;
+    run.step_label(index, use_short_text)
+}
+
+/// Lists each figure beside its documented value, or its value in the baseline at the same time.
+fn figures_table(run: &IncidentRun, is_baseline: bool) -> String {
+    let incident = run.incident;
+    let baseline = (!is_baseline).then(|| incident.actual_run().until(run.current_sample()));
+    let reference_heading = if is_baseline { "documented" } else { "in the baseline" };
+
+    let mut rows = vec![["", "simulated", reference_heading].map(str::to_owned).to_vec()];
+    for (name, figure) in incident.figures.iter() {
+        let reference = match &baseline {
+            Some(baseline) => baseline.statistic_text(&figure.is),
+            None => incident.documented_value(name).unwrap_or_default(),
+        };
+        rows.push(vec![figure.label.clone(), run.statistic_text(&figure.is), reference]);
+    }
+    columns(&rows, "  ")
+}
+
 /// Lays out a table after a blank line, by the display width of its cells.
 fn columns(rows: &[Vec<String>], gap: &str) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].width()).max().unwrap_or(0);
     let mut text = "\n".to_owned();
     for row in rows {
-        let cells = row.iter().enumerate().map(|(k, cell)| padded(cell, width(k)));
-        let _ = writeln!(text, "{}", cells.collect::<Vec<_>>().join(gap).trim_end());
+        let mut cells = row.iter().enumerate().map(|(column, cell)| padded(cell, width(column)));
+        let _ = writeln!(text, "{}", cells.join(gap).trim_end());
     }
     text
 }
@@ -135,27 +207,39 @@ struct StepJson {
 
 impl Json {
     pub fn of(incident: &'static Incident, session: &Session) -> Json {
-        let day = IncidentRun::from_session(incident, session);
-        let step = |Occurrence { step: index, sample: at }| {
-            let step = incident.step(index);
-            StepJson {
-                id: &step.id,
-                utc: incident.clock.time(at).to_string(),
-                class: step.class.map(|_| step.class_title()),
-                role: step.role_title(),
-                says: &step.says,
-                scripted: day.is_scripted(index),
-                source: step.source.as_deref(),
-                documented_utc: step.time.as_ref().map(|time| time.at.to_string()),
-                time_source: step.time.as_ref().map(|time| time.by.as_str()),
-            }
-        };
-        let figures =
-            incident.figures.iter().map(|(name, figure)| (name, day.statistic(&figure.is)));
-        let steps = day.timeline().into_iter().map(step).collect();
-        let unfinished = incident.figures.iter().filter(|(_, figure)| day.is_ongoing(&figure.is));
-        let unfinished = unfinished.map(|(name, _)| name).collect();
-        Json { title: &incident.title, steps, unfinished, figures: figures.collect() }
+        let run = IncidentRun::from_session(incident, session);
+        let steps =
+            run.timeline().into_iter().map(|occurrence| StepJson::of(&run, occurrence)).collect();
+        let figures = incident
+            .figures
+            .iter()
+            .map(|(name, figure)| (name, run.statistic(&figure.is)))
+            .collect();
+        let unfinished = incident
+            .figures
+            .iter()
+            .filter(|(_, figure)| run.is_ongoing(&figure.is))
+            .map(|(name, _)| name)
+            .collect();
+        Json { title: &incident.title, steps, figures, unfinished }
+    }
+}
+
+impl StepJson {
+    fn of(run: &IncidentRun, occurrence: Occurrence) -> StepJson {
+        let incident = run.incident;
+        let step = incident.step(occurrence.step);
+        StepJson {
+            id: &step.id,
+            utc: incident.clock.time(occurrence.sample).to_string(),
+            class: step.class.is_some().then(|| step.class_title()),
+            role: step.role_title(),
+            says: &step.says,
+            scripted: run.is_scripted(occurrence.step),
+            source: step.source.as_deref(),
+            documented_utc: step.time.as_ref().map(|time| time.at.to_string()),
+            time_source: step.time.as_ref().map(|time| time.by.as_str()),
+        }
     }
 }
 
@@ -170,33 +254,62 @@ pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
          replay.",
         incident.title, outcome.seed
     ));
-    let is_unfinished = |row: &Row| row.number(UNFINISHED) >= Some(50.0);
-    let figures = || incident.figures.iter();
-    let day = incident.actual_run();
-    let heads = figures().map(|(_, figure)| figure.label.clone());
-    let own = figures().map(|(_, figure)| day.statistic_text(&figure.is));
-    let mut table: Vec<Vec<String>> = vec![
-        std::iter::once(String::new()).chain(heads).collect(),
-        std::iter::once(format!("replay (seed {})", incident.seed)).chain(own).collect(),
-    ];
-    let titles = incident.variations().into_iter().map(|(_, k)| incident.what_if_titles(&k));
-    for (row, title) in outcome.rows.iter().zip(std::iter::once("baseline".into()).chain(titles)) {
-        let cells = figures().map(|(name, figure)| {
-            let value = |name: &str| row.number(name).unwrap_or_default();
-            let typical = match figure.is {
-                Statistic::Occurs(_) => format!("{:.0}% of runs", value(name)),
-                _ => incident.format_statistic(&figure.is, value(name)),
-            };
-            let range = figure.range.as_ref().map(|(least, most)| (value(least), value(most)));
-            typical + &range.map(|(least, most)| format!(" ({least}-{most})")).unwrap_or_default()
-        });
-        let title = if is_unfinished(row) { title + " +" } else { title };
-        table.push(std::iter::once(title).chain(cells).collect());
-    }
-    text += &columns(&table, " ");
-    if outcome.rows.iter().any(is_unfinished) {
+
+    text += &columns(&experiment_rows(incident, outcome), " ");
+    if outcome.rows.iter().any(is_mostly_unfinished) {
         text +=
             "In a row with +, most runs ended before the outage did, so a duration is too low.\n";
     }
     text
+}
+
+/// Returns the headings, the figures of the replay, and then the medians for the baseline scenario
+/// and for each combination of what-ifs.
+fn experiment_rows(incident: &'static Incident, outcome: &Outcome) -> Vec<Vec<String>> {
+    let replay = incident.actual_run();
+    let mut headings = vec![String::new()];
+    let mut replay_row = vec![format!("replay (seed {})", incident.seed)];
+    for (_, figure) in incident.figures.iter() {
+        headings.push(figure.label.clone());
+        replay_row.push(replay.statistic_text(&figure.is));
+    }
+
+    let mut titles = vec!["baseline".to_owned()];
+    for (_, what_ifs) in incident.variations() {
+        titles.push(incident.what_if_titles(&what_ifs));
+    }
+
+    let mut rows = vec![headings, replay_row];
+    for (result, title) in outcome.rows.iter().zip(titles) {
+        let mut row = vec![if is_mostly_unfinished(result) { title + " +" } else { title }];
+        for (name, figure) in incident.figures.iter() {
+            let mut cell = format_typical(incident, &figure.is, value_of(result, name));
+            // A figure's range names the two columns of the results that hold its extremes.
+            if let Some((min_column, max_column)) = &figure.range {
+                let min = value_of(result, min_column);
+                let max = value_of(result, max_column);
+                let _ = write!(cell, " ({min}-{max})");
+            }
+            row.push(cell);
+        }
+        rows.push(row);
+    }
+    rows
+}
+
+fn value_of(result: &Row, column: &str) -> f64 {
+    result.number(column).unwrap_or_default()
+}
+
+/// Formats a statistic's median over the seeds or, for an event, how often it occurs.
+fn format_typical(incident: &Incident, statistic: &Statistic, value: f64) -> String {
+    match statistic {
+        Statistic::Occurs(_) => format!("{value:.0}% of runs"),
+        _ => incident.format_statistic(statistic, value),
+    }
+}
+
+/// Returns whether at least half of a row's runs ended before the outage did.
+fn is_mostly_unfinished(result: &Row) -> bool {
+    result.number(UNFINISHED).is_some_and(|percent| percent >= 50.0)
 }

@@ -1,9 +1,26 @@
 //! The result of `faultlab run --seeds`, as text and as JSON.
+//!
+//! The scenario is run once for each seed. The text has a headline, a table of the service level
+//! objectives (SLOs) if there are any, a line for each expectation and violated guarantee, and a
+//! command that reruns the worst seed. Abridged:
+//!
+//! ```text
+//! MET  majority-crash, seeds 1 to 3: every run met 5 expectations.
+//!
+//! met       Stalled("progress")
+//! violated  availability in 3 of 3 (seeds 1, 2, 3)
+//!
+//! Explain the worst run with:
+//! faultlab run majority-crash --seed 1
+//! ```
+//!
+//! A violation alone does not fail a run, since the scenario may expect it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::service_metrics::service_level_tables::objective_name;
@@ -14,7 +31,7 @@ use crate::english;
 use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
 use crate::lab::text::service_levels::{measured, target};
 use crate::oracles::display_names;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 
 /// Maximum number of seeds listed in one line of the text output.
 const LISTED_MAX: usize = 5;
@@ -38,111 +55,51 @@ struct Objective<'a> {
     unmet_seeds: Vec<u64>,
 }
 
-impl Summary<'_> {
-    fn seeds(&self, is_listed: impl Fn(&SeedResult) -> bool) -> Vec<u64> {
-        self.results.iter().filter(|it| is_listed(it)).map(|it| it.seed).collect()
-    }
-
-    fn objectives(&self) -> Vec<Objective<'_>> {
-        let objective = |index: usize| {
-            let mut ranked: Vec<_> =
-                self.results.iter().map(|it| (it.seed, &it.slo[index])).collect();
-            ranked.order_by_key(|(_, it)| Reverse((it.status, it.measured)));
-            let ((worst_seed, worst), (_, median)) = (ranked[0], ranked[(ranked.len() - 1) / 2]);
-            Objective {
-                worst_seed,
-                worst,
-                median,
-                unmet_seeds: self.seeds(|it| !it.slo[index].is_met()),
-            }
-        };
-        (0..self.results[0].slo.len()).map(objective).collect()
-    }
-
-    /// Lists each expectation with the seeds that did not meet it.
-    fn expectations(&self) -> impl Iterator<Item = (&str, Vec<u64>)> {
-        let all = self.expectations.iter().enumerate();
-        all.map(|(index, text)| (text.as_str(), self.seeds(|it| !it.expectations[index])))
-    }
-
-    /// Maps each guarantee that was violated to the seeds that violated it.
-    fn violations(&self) -> SmallMap<&'static str, Vec<u64>> {
-        let all: BTreeSet<_> = self.results.iter().flat_map(|it| &it.violated).copied().collect();
-        all.into_iter().map(|id| (id, self.seeds(|it| it.violated.contains(&id)))).collect()
-    }
-
-    /// Returns a shell command that reruns one failing seed. Picks the worst seed of the first
-    /// missed SLO, or else the first seed with an unmet expectation, or else the first with a
-    /// violation.
-    fn reproduce_command(&self) -> Option<String> {
-        let missed = self.objectives().into_iter().find(|it| !it.unmet_seeds.is_empty());
-        let unmet = self.results.iter().find(|it| !it.is_met());
-        let other = unmet.or_else(|| self.results.iter().find(|it| !it.violated.is_empty()));
-        let seed = missed.map(|it| it.worst_seed).or(other.map(|it| it.seed))?;
-        Some(format!("{} --seed {seed}", self.command))
-    }
-
-    pub(crate) fn to_json(&self) -> Value {
-        let objective = |(index, it): (usize, Objective)| {
-            let [worst, median] = [it.worst, it.median].map(service_levels_json::judgement);
-            let all = self
-                .results
-                .iter()
-                .map(|result| service_levels_json::judgement(&result.slo[index]));
-            json!({
-                "name": worst["name"], "objective": worst["objective"], "target": worst["target"],
-                "worst": worst["measured"], "median": median["measured"],
-                "measured": all.map(|it| it["measured"].clone()).collect::<Vec<_>>(),
-                "worst_seed": it.worst_seed, "unmet_seeds": it.unmet_seeds,
-                "met": it.unmet_seeds.is_empty(),
-            })
-        };
-        let expectation = |(text, unmet): (&str, Vec<u64>)| {
-            let is_met = unmet.is_empty();
-            json!({ "expect": text, "unmet_seeds": unmet, "met": is_met })
-        };
-        json!({
-            "scenario": self.name,
-            "seed": self.results[0].seed,
-            "seeds": self.results.len(),
-            "met": self.results.iter().all(SeedResult::is_met),
-            "slo": self.objectives().into_iter().enumerate().map(objective).collect::<Vec<_>>(),
-            "expectations": self.expectations().map(expectation).collect::<Vec<_>>(),
-            "violations": self.violations(),
-            "reproduce": self.reproduce_command(),
-        })
-    }
-
-    fn headline(&self) -> String {
-        let (first, total) = (self.results[0].seed, self.results.len() as u64);
-        let range = match total {
-            1 => format!("seed {first}"),
-            _ => format!("seeds {first} to {}", first + (total - 1)),
-        };
-        let counts = [(self.results[0].slo.len(), "SLO"), (self.expectations.len(), "expectation")];
-        let counts = counts.iter().filter(|(number, _)| *number > 0);
-        let checks: Vec<String> =
-            counts.map(|(number, noun)| english::count(*number, noun)).collect();
-        let (name, checks) = (self.name, english::list(checks, "and"));
-        match self.seeds(|it| !it.is_met()).len() {
-            _ if checks.is_empty() => {
-                paragraph(&format!("{name}, {range}: there is no SLO or expectation to judge."))
-            }
-            0 => wrap_hanging("MET  ", &format!("{name}, {range}: every run met {checks}.")),
-            unmet => {
-                let runs = english::count(total, "run");
-                wrap_hanging("NOT MET  ", &format!("{name}, {range}: {unmet} of {runs} failed."))
-            }
+impl Display for Summary<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.headline())?;
+        if self.slo_count() > 0 {
+            write!(f, "\n{}", self.objectives_table())?;
         }
+        write!(f, "\n{}", self.labelled_lines())?;
+        // The command is not wrapped, so that it can be pasted into a shell.
+        if let Some(command) = self.reproduce_command() {
+            write!(f, "\nExplain the worst run with:\n{command}\n")?;
+        }
+        Ok(())
     }
+}
 
-    /// Formats `seeds` as a share of all runs, and lists the first few: `7 of 10 (seeds 1, 2, 4, 5,
-    /// 6, …)`.
-    fn format_seed_share(&self, seeds: &[u64]) -> String {
-        let mut listed: Vec<String> = seeds.iter().take(LISTED_MAX).map(u64::to_string).collect();
-        listed.extend((seeds.len() > LISTED_MAX).then(|| "…".to_owned()));
-        let (noun, total) = (english::noun(seeds.len(), "seed"), self.results.len());
-        format!("{} of {total} ({noun} {})", seeds.len(), listed.join(", "))
+impl Summary<'_> {
+    fn headline(&self) -> String {
+        let name = self.name;
+        let first_seed = self.results[0].seed;
+        let run_count = self.results.len() as u64;
+        let seeds = match run_count {
+            1 => format!("seed {first_seed}"),
+            _ => format!("seeds {first_seed} to {}", first_seed + (run_count - 1)),
+        };
+
+        let mut checks = Vec::new();
+        if self.slo_count() > 0 {
+            checks.push(english::count(self.slo_count(), "SLO"));
+        }
+        if !self.expectations.is_empty() {
+            checks.push(english::count(self.expectations.len(), "expectation"));
+        }
+        if checks.is_empty() {
+            return paragraph(&format!(
+                "{name}, {seeds}: there is no SLO or expectation to judge."
+            ));
+        }
+
+        let failed = self.results.iter().filter(|run| !run.is_met()).count();
+        if failed == 0 {
+            let checks = english::list(checks, "and");
+            return wrap_hanging("MET  ", &format!("{name}, {seeds}: every run met {checks}."));
+        }
+        let runs = english::count(run_count, "run");
+        wrap_hanging("NOT MET  ", &format!("{name}, {seeds}: {failed} of {runs} failed."))
     }
 
     fn objectives_table(&self) -> String {
@@ -150,57 +107,163 @@ impl Summary<'_> {
         let column = |heading: &str, cell: &dyn Fn(&Objective) -> String| {
             std::iter::once(heading.to_owned()).chain(objectives.iter().map(cell)).collect()
         };
-        let unmet = |it: &Objective| match it.unmet_seeds[..] {
-            [] => "none".to_owned(),
-            _ => self.format_seed_share(&it.unmet_seeds),
-        };
         table(&[
-            column("SLO", &|it| objective_name(it.worst)),
-            column("target", &|it| target(it.worst)),
-            column("median", &|it| measured(it.median)),
-            column("worst", &|it| measured(it.worst)),
-            column("worst seed", &|it| it.worst_seed.to_string()),
-            column("runs that missed", &unmet),
+            column("SLO", &|slo| objective_name(slo.worst)),
+            column("target", &|slo| target(slo.worst)),
+            column("median", &|slo| measured(slo.median)),
+            column("worst", &|slo| measured(slo.worst)),
+            column("worst seed", &|slo| slo.worst_seed.to_string()),
+            column("runs that missed", &|slo| self.format_seed_share(&slo.unmet_seeds)),
         ])
     }
-}
 
-impl Display for Summary<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.headline())?;
+    /// Lists the SLOs that some runs could not judge, the expectations and the violated guarantees.
+    fn labelled_lines(&self) -> String {
         let mut lines = Vec::new();
-        for (index, judgement) in self.results[0].slo.iter().enumerate() {
-            let seeds = self.seeds(|it| it.slo[index].status == Status::TooFewRequests);
+        for (index, slo) in self.results[0].slo.iter().enumerate() {
+            let seeds = self.seeds(|run| run.slo[index].status == Status::TooFewRequests);
             if !seeds.is_empty() {
-                let (name, share) = (objective_name(judgement), self.format_seed_share(&seeds));
+                let name = objective_name(slo);
                 let reason = format!("needs {REQUESTS_MIN} requests to be judged");
+                let share = self.format_seed_share(&seeds);
                 lines.push(("too few", format!("{name} {reason}, and lacked them in {share}")));
             }
         }
-        lines.extend(self.expectations().map(|(text, unmet)| match unmet[..] {
-            [] => ("met", text.to_owned()),
-            _ => ("not met", format!("{text} in {}", self.format_seed_share(&unmet))),
-        }));
-        lines.extend(self.violations().iter().map(|(id, seeds)| {
-            (
-                "violated",
-                format!(
-                    "{} in {}",
-                    display_names::for_property(id).guarantee,
-                    self.format_seed_share(seeds)
-                ),
-            )
-        }));
+
+        for (index, text) in self.expectations.iter().enumerate() {
+            let seeds = self.seeds_failing_expectation(index);
+            if seeds.is_empty() {
+                lines.push(("met", text.clone()));
+            } else {
+                lines.push(("not met", format!("{text} in {}", self.format_seed_share(&seeds))));
+            }
+        }
+
+        for (property, seeds) in self.violations() {
+            let guarantee = display_names::for_property(property).guarantee;
+            lines.push(("violated", format!("{guarantee} in {}", self.format_seed_share(&seeds))));
+        }
         if lines.is_empty() {
             lines.push(("violated", "no guarantee".to_owned()));
         }
-        if !self.results[0].slo.is_empty() {
-            write!(f, "\n{}", self.objectives_table())?;
+        definitions(0, &lines)
+    }
+
+    /// Formats `seeds` as a share of all runs, and lists the first few: `7 of 10 (seeds 1, 2, 4, 5,
+    /// 6, …)`.
+    fn format_seed_share(&self, seeds: &[u64]) -> String {
+        if seeds.is_empty() {
+            return "none".to_owned();
         }
-        write!(f, "\n{}", definitions(0, &lines))?;
-        // Print the command that reproduces the worst run without wrapping, so that it can be
-        // pasted into a shell.
-        self.reproduce_command()
-            .map_or(Ok(()), |it| write!(f, "\nExplain the worst run with:\n{it}\n"))
+        let noun = english::noun(seeds.len(), "seed");
+        let listed = seeds.iter().take(LISTED_MAX).join(", ");
+        let ellipsis = if seeds.len() > LISTED_MAX { ", …" } else { "" };
+        format!("{} of {} ({noun} {listed}{ellipsis})", seeds.len(), self.results.len())
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        let objectives: Vec<Value> =
+            (0..self.slo_count()).map(|index| self.objective_json(index)).collect();
+        let expectations: Vec<Value> =
+            (0..self.expectations.len()).map(|index| self.expectation_json(index)).collect();
+        json!({
+            "scenario": self.name,
+            "seed": self.results[0].seed,
+            "seeds": self.results.len(),
+            "met": self.results.iter().all(SeedResult::is_met),
+            "slo": objectives,
+            "expectations": expectations,
+            "violations": self.violations(),
+            "reproduce": self.reproduce_command(),
+        })
+    }
+
+    fn objective_json(&self, index: usize) -> Value {
+        let objective = self.objective(index);
+        let worst = service_levels_json::judgement(objective.worst);
+        let median = service_levels_json::judgement(objective.median);
+        let measured_per_seed: Vec<Value> = self
+            .results
+            .iter()
+            .map(|run| service_levels_json::judgement(&run.slo[index])["measured"].clone())
+            .collect();
+        json!({
+            "name": worst["name"],
+            "objective": worst["objective"],
+            "target": worst["target"],
+            "worst": worst["measured"],
+            "median": median["measured"],
+            "measured": measured_per_seed,
+            "worst_seed": objective.worst_seed,
+            "unmet_seeds": objective.unmet_seeds,
+            "met": objective.unmet_seeds.is_empty(),
+        })
+    }
+
+    fn expectation_json(&self, index: usize) -> Value {
+        let unmet_seeds = self.seeds_failing_expectation(index);
+        json!({
+            "expect": self.expectations[index],
+            "unmet_seeds": unmet_seeds,
+            "met": unmet_seeds.is_empty(),
+        })
+    }
+
+    /// Returns a shell command that reruns one failing seed, if there is one.
+    fn reproduce_command(&self) -> Option<String> {
+        Some(format!("{} --seed {}", self.command, self.worst_seed()?))
+    }
+
+    /// Picks the worst seed of the first missed SLO, or else the first seed with an unmet
+    /// expectation, or else the first with a violation.
+    fn worst_seed(&self) -> Option<u64> {
+        if let Some(missed) = self.objectives().iter().find(|slo| !slo.unmet_seeds.is_empty()) {
+            return Some(missed.worst_seed);
+        }
+        let unmet = self.results.iter().find(|run| !run.is_met());
+        let violating = self.results.iter().find(|run| !run.violated.is_empty());
+        unmet.or(violating).map(|run| run.seed)
+    }
+
+    /// Returns the number of SLOs, which is the same in every run.
+    fn slo_count(&self) -> usize {
+        self.results[0].slo.len()
+    }
+
+    fn objectives(&self) -> Vec<Objective<'_>> {
+        (0..self.slo_count()).map(|index| self.objective(index)).collect()
+    }
+
+    /// Ranks the runs by the SLO at `index`, and picks the worst and the median.
+    fn objective(&self, index: usize) -> Objective<'_> {
+        let mut worst_first: Vec<&SeedResult> = self.results.iter().collect();
+        worst_first.sort_by_key(|run| Reverse((run.slo[index].status, run.slo[index].measured)));
+        let worst = worst_first[0];
+        // With an even number of runs, take the worse of the two in the middle.
+        let median = worst_first[(worst_first.len() - 1) / 2];
+        Objective {
+            worst_seed: worst.seed,
+            worst: &worst.slo[index],
+            median: &median.slo[index],
+            unmet_seeds: self.seeds(|run| !run.slo[index].is_met()),
+        }
+    }
+
+    /// Maps each guarantee that was violated to the seeds that violated it.
+    fn violations(&self) -> SmallMap<&'static str, Vec<u64>> {
+        let properties: BTreeSet<_> =
+            self.results.iter().flat_map(|run| &run.violated).copied().collect();
+        properties
+            .into_iter()
+            .map(|property| (property, self.seeds(|run| run.violated.contains(&property))))
+            .collect()
+    }
+
+    fn seeds_failing_expectation(&self, index: usize) -> Vec<u64> {
+        self.seeds(|run| !run.expectations[index])
+    }
+
+    fn seeds(&self, is_match: impl Fn(&SeedResult) -> bool) -> Vec<u64> {
+        self.results.iter().filter(|run| is_match(run)).map(|run| run.seed).collect()
     }
 }

@@ -3,7 +3,10 @@
 //!
 //! A background thread draws the line, so every command has one without reporting anything itself.
 //! A command that knows more describes its current task with [`set_task`]. A log cannot show the
-//! line, so [`note_if_slow`] writes the task there now and then.
+//! line, because it cannot erase it. So if standard error is not a terminal, [`note_if_slow`]
+//! writes the same text now and then as an ordinary line, called a *note*.
+//!
+//! Both look like `[3 s] Checking; 1 run done, 2,000 queued`.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
@@ -12,13 +15,14 @@ use std::time::{Duration, Instant};
 
 use super::control_characters::single_line;
 use crate::english;
-use crate::experiments::harness::trials::job_counts;
+use crate::experiments::harness::trials::{JobCounts, job_counts};
 
 /// How long a command must run before the progress line appears.
 const DELAY: Duration = Duration::from_secs(1);
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a piece of work must run before a log gets a note, unless `NOTE_VARIABLE` is set.
 const NOTE_DELAY: Duration = Duration::from_secs(10);
+/// The environment variable that overrides `NOTE_DELAY`, in seconds.
 const NOTE_VARIABLE: &str = "FAULTLAB_NOTE_SECONDS";
 /// Moves the cursor to the start of the line and erases the line.
 const ERASE: &str = "\r\x1b[K";
@@ -27,24 +31,26 @@ const ERASE: &str = "\r\x1b[K";
 const NO_WRAP: &str = "\x1b[?7l";
 const WRAP: &str = "\x1b[?7h";
 
+/// The state that the command shares with the background threads.
 struct Line {
     task: String,
+    /// Whether the progress line is on the screen, and so must be erased before other output.
     is_shown: bool,
     is_stopped: bool,
-    watch: Option<Watch>,
+    note_timer: Option<NoteTimer>,
 }
 
 /// The timer of the work that [`note_if_slow`] was last called for.
-struct Watch {
+struct NoteTimer {
     began: Instant,
     /// The time since `began` at which the next note is due.
     due: Duration,
 }
 
 static LINE: Mutex<Line> =
-    Mutex::new(Line { task: String::new(), is_shown: false, is_stopped: false, watch: None });
+    Mutex::new(Line { task: String::new(), is_shown: false, is_stopped: false, note_timer: None });
 
-fn line() -> MutexGuard<'static, Line> {
+fn lock_line() -> MutexGuard<'static, Line> {
     LINE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -56,24 +62,25 @@ impl Line {
     }
 
     /// Writes the task as an ordinary line if that is due. Each note doubles the wait for the next.
-    fn note(&mut self) {
-        let Some(watch) = &mut self.watch else { return };
-        let elapsed = watch.began.elapsed();
-        if elapsed >= watch.due {
-            watch.due = elapsed * 2;
+    fn note_if_due(&mut self) {
+        let Some(timer) = &mut self.note_timer else { return };
+        let elapsed = timer.began.elapsed();
+        if elapsed >= timer.due {
+            timer.due = elapsed * 2;
             write(&format!("[{} s] {}\n", elapsed.as_secs(), status(&self.task, job_counts())));
         }
     }
 
     fn erase(&mut self) {
-        if std::mem::take(&mut self.is_shown) {
+        if self.is_shown {
+            self.is_shown = false;
             write(ERASE);
         }
     }
 }
 
 /// Describes the current task and the numbers of parallel runs.
-fn status(task: &str, (done, queued): (u64, u64)) -> String {
+fn status(task: &str, JobCounts { done, queued }: JobCounts) -> String {
     let runs =
         format!("{} done, {} queued", english::count(done, "run"), english::thousands(queued));
     single_line(&match (task, done + queued) {
@@ -108,16 +115,20 @@ pub(crate) fn start() {
         return;
     }
     let began = Instant::now();
-    thread::spawn(move || {
-        thread::sleep(DELAY);
-        while let mut line = line()
-            && !line.is_stopped
-        {
-            line.draw(began.elapsed());
-            drop(line);
-            thread::sleep(REDRAW_INTERVAL);
+    thread::spawn(move || redraw_until_stopped(began));
+}
+
+fn redraw_until_stopped(began: Instant) {
+    thread::sleep(DELAY);
+    loop {
+        let mut line = lock_line();
+        if line.is_stopped {
+            return;
         }
-    });
+        line.draw(began.elapsed());
+        drop(line);
+        thread::sleep(REDRAW_INTERVAL);
+    }
 }
 
 /// Starts to time a piece of work. If it is slow and standard error cannot show the progress line,
@@ -129,35 +140,38 @@ pub(crate) fn note_if_slow() {
     }
     let seconds = std::env::var(NOTE_VARIABLE).ok().and_then(|text| text.parse().ok());
     let due = seconds.map_or(NOTE_DELAY, Duration::from_secs);
-    line().watch = Some(Watch { began: Instant::now(), due });
+    lock_line().note_timer = Some(NoteTimer { began: Instant::now(), due });
     THREAD.call_once(|| {
-        thread::spawn(|| {
-            while !line().is_stopped {
-                thread::sleep(REDRAW_INTERVAL);
-                line().note();
-            }
-        });
+        thread::spawn(note_until_stopped);
     });
+}
+
+fn note_until_stopped() {
+    while !lock_line().is_stopped {
+        thread::sleep(REDRAW_INTERVAL);
+        lock_line().note_if_due();
+    }
 }
 
 /// Erases the progress line and stops redrawing it. Call this before exiting or starting the
 /// terminal UI.
 pub(crate) fn stop() {
-    let mut line = line();
+    let mut line = lock_line();
     line.is_stopped = true;
-    line.watch = None;
+    line.note_timer = None;
     line.erase();
 }
 
 /// Sets the task description shown in the progress line. An empty string clears it.
 pub(crate) fn set_task(task: &str) {
-    line().task = task.replace(char::is_control, " ");
+    lock_line().task = task.replace(char::is_control, " ");
 }
 
 /// Hides the progress line while `print` writes other output.
 pub(crate) fn while_hidden<T>(print: impl FnOnce() -> T) -> T {
-    let mut line = line();
+    let mut line = lock_line();
     line.erase();
+    // The lock is held until `print` returns, so the thread cannot redraw in between.
     print()
 }
 
@@ -167,7 +181,10 @@ mod tests {
 
     #[test]
     fn the_status_counts_runs_only_if_there_are_any() {
-        assert_eq!(status("Checking", (0, 0)), "Checking");
-        assert_eq!(status("Checking", (1, 2_000)), "Checking; 1 run done, 2,000 queued");
+        assert_eq!(status("Checking", JobCounts { done: 0, queued: 0 }), "Checking");
+        assert_eq!(
+            status("Checking", JobCounts { done: 1, queued: 2_000 }),
+            "Checking; 1 run done, 2,000 queued"
+        );
     }
 }

@@ -1,4 +1,9 @@
-//! The result of a run as a JSON object.
+//! The result of a run as a JSON object. `docs/json.md` describes the fields, whose names are
+//! released.
+//!
+//! A *verdict* is a property checker's result for the whole run. A *chain* explains how faults led
+//! to a failure. A *switch* turns a fault-tolerance mechanism on or off, and a *monitor* checks the
+//! health of nodes.
 
 use serde::Serialize;
 
@@ -6,9 +11,10 @@ use super::chain_json::ChainJson;
 use crate::causes::Remedies;
 use crate::cli::explain_run;
 use crate::cli::explain_run::ExplainedChain;
+use crate::cli::report::CheckedWhatIf;
 use crate::lab::replay::Digest;
 use crate::lab::service_levels::Recovery;
-use crate::lab::{Names, Origin, Replay, ReplayDivergence, Session, WhatIf};
+use crate::lab::{Names, Origin, Replay, ReplayDivergence, Session};
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, Verdict};
 use crate::sim::{Address, Input};
@@ -20,8 +26,10 @@ pub struct Outcome {
     scenario: String,
     title: String,
     seed: u64,
+    /// A hash of the run, by which a replay is compared with it.
     digest: String,
     events: u64,
+    /// The simulated time at the end of the run.
     virtual_us: u64,
     verdicts: Vec<VerdictJson>,
     faults: Vec<FaultJson>,
@@ -31,10 +39,11 @@ pub struct Outcome {
     views: Vec<MonitorViewJson>,
     chains: Vec<ChainJson>,
     /// Faults that caused no failure.
-    harmless: Vec<Harmless>,
+    harmless: Vec<HarmlessFaultJson>,
     expectations: Vec<ExpectationJson>,
     /// Results of the scenario's `what_if` reruns.
     what_if: Vec<WhatIfJson>,
+    /// The replay token, from which the run can be reproduced.
     token: String,
     /// If a replay diverged from the recorded run, an upper bound on when it did; otherwise null.
     parted_by_us: Option<u64>,
@@ -54,6 +63,7 @@ struct VerdictJson {
 struct FaultJson {
     id: String,
     label: String,
+    /// The fault's id in the scenario; null if the user injected it.
     planned: Option<String>,
     at_us: u64,
     stage: &'static str,
@@ -73,6 +83,7 @@ struct MonitorViewJson {
     monitor: String,
     probe: &'static str,
     node: String,
+    /// The state at the end of the run.
     cell: &'static str,
     well_us: u64,
     /// Time for which the monitor saw the node as unhealthy but the clients did not (false alarm).
@@ -84,7 +95,7 @@ struct MonitorViewJson {
 }
 
 #[derive(Debug, Serialize)]
-struct Harmless {
+struct HarmlessFaultJson {
     id: String,
     text: String,
 }
@@ -92,6 +103,7 @@ struct Harmless {
 #[derive(Debug, Serialize)]
 struct ExpectationJson {
     expect: String,
+    /// Whether the run has enough evidence to confirm or refute the expectation.
     judged: bool,
     met: bool,
 }
@@ -104,112 +116,146 @@ struct WhatIfJson {
 }
 
 impl Outcome {
-    /// Collects the results of a run up to the session's current time.
+    /// Collects the results of a run up to the session's current time. `what_if` stays empty until
+    /// `with_what_ifs` is called.
     pub fn of(
         name: &str,
         session: &Session,
-        parted: Option<ReplayDivergence>,
-        (chains, remedies): (&[ExplainedChain], Option<&Remedies>),
+        divergence: Option<ReplayDivergence>,
+        chains: &[ExplainedChain],
+        remedies: Option<&Remedies>,
     ) -> Outcome {
         let verdicts = session.panel().verdicts(session.clock());
-        let scenario = session.scenario();
-        let expectations = scenario.expect.iter().map(|expectation| {
-            let judgement = expectation.judge(session.panel(), session.clock());
-            ExpectationJson {
-                expect: expectation.to_string(),
-                met: judgement.is_met(),
-                judged: judgement.doubt().is_none(),
-            }
-        });
-        let faults = session.faults().into_iter().map(|(fault, stage)| FaultJson {
-            id: fault.id.to_string(),
-            label: faults::label(&fault.spec),
-            planned: match fault.origin {
-                Origin::Scenario(id) => Some(id),
-                Origin::Hand => None,
-            },
-            at_us: fault.at.0,
-            stage: stage.word(),
-        });
-        let switches = session.journal().iter().filter_map(|placed| match placed.input {
-            Input::Set { switch, on } if placed.at <= session.clock() => {
-                Some(SwitchJson { switch, on, at_us: placed.at.0 })
-            }
-            _ => None,
-        });
-        let mut involved = explain_run::involved_faults(session, chains);
-        if is_harm_unexplained(session) {
-            let all = session.faults().into_iter().map(|(fault, _)| fault.id);
-            involved.extend(all.filter(|fault| session.activation_of(*fault).is_some()));
-        }
-        let harmless = causes::harmless(session, &involved).into_iter();
         Outcome {
             scenario: name.to_owned(),
-            title: scenario.title.clone(),
+            title: session.scenario().title.clone(),
             seed: session.seed(),
             digest: Digest(session.digest()).to_string(),
             events: session.position().moves,
             virtual_us: session.clock().0,
             verdicts: verdicts.iter().map(VerdictJson::of).collect(),
-            faults: faults.collect(),
-            switches: switches.collect(),
+            faults: injected_faults(session),
+            switches: toggled_switches(session),
             views: monitor_views(session),
             chains: chains.iter().map(|chain| ChainJson::of(chain, session, remedies)).collect(),
-            harmless: harmless.map(|(id, text)| Harmless { id: id.to_string(), text }).collect(),
-            expectations: expectations.collect(),
+            harmless: harmless_faults(session, chains),
+            expectations: expectations(session),
             what_if: Vec::new(),
             token: Replay::of(session).to_token(),
-            parted_by_us: parted.map(|parted| parted.by.0),
+            parted_by_us: divergence.map(|divergence| divergence.by.0),
         }
     }
 
     /// Replaces node ids with service names in the descriptive texts, but not in id fields.
     pub fn with_names(mut self, names: &Names) -> Outcome {
-        let texts = self.verdicts.iter_mut().filter_map(|verdict| verdict.text.as_mut());
-        texts
+        let verdict_texts = self.verdicts.iter_mut().filter_map(|verdict| verdict.text.as_mut());
+        let texts = verdict_texts
             .chain(self.faults.iter_mut().map(|fault| &mut fault.label))
             .chain(self.harmless.iter_mut().map(|fault| &mut fault.text))
-            .chain(self.chains.iter_mut().flat_map(ChainJson::texts))
-            .for_each(|text| *text = names.tell(text));
+            .chain(self.chains.iter_mut().flat_map(ChainJson::texts));
+        for text in texts {
+            *text = names.tell(text);
+        }
         self
     }
 
     /// Adds the `what_if` entries of the scenario, each with whether it was met.
-    pub fn with_what_ifs(mut self, what_if: &[(WhatIf, bool)]) -> Outcome {
-        let change = |(one, met): &(WhatIf, bool)| WhatIfJson {
-            change: one.change.clone(),
-            expect: one.expect().to_string(),
-            met: *met,
-        };
-        self.what_if = what_if.iter().map(change).collect();
+    pub fn with_what_ifs(mut self, what_ifs: &[CheckedWhatIf]) -> Outcome {
+        self.what_if = what_ifs
+            .iter()
+            .map(|CheckedWhatIf { what_if, is_met }| WhatIfJson {
+                change: what_if.change.clone(),
+                expect: what_if.expect().to_string(),
+                met: *is_met,
+            })
+            .collect();
         self
     }
+}
+
+fn injected_faults(session: &Session) -> Vec<FaultJson> {
+    let faults = session.faults().into_iter().map(|(fault, status)| FaultJson {
+        id: fault.id.to_string(),
+        label: faults::label(&fault.spec),
+        planned: match fault.origin {
+            Origin::Scenario(id) => Some(id),
+            Origin::Hand => None,
+        },
+        at_us: fault.at.0,
+        stage: status.word(),
+    });
+    faults.collect()
+}
+
+fn toggled_switches(session: &Session) -> Vec<SwitchJson> {
+    let mut switches = Vec::new();
+    for timed in session.journal() {
+        if let Input::Set { switch, on } = timed.input
+            && timed.at <= session.clock()
+        {
+            switches.push(SwitchJson { switch, on, at_us: timed.at.0 });
+        }
+    }
+    switches
+}
+
+fn expectations(session: &Session) -> Vec<ExpectationJson> {
+    let mut results = Vec::new();
+    for expectation in &session.scenario().expect {
+        let judgement = expectation.judge(session.panel(), session.clock());
+        results.push(ExpectationJson {
+            expect: expectation.to_string(),
+            met: judgement.is_met(),
+            judged: judgement.missing_evidence().is_none(),
+        });
+    }
+    results
+}
+
+/// Lists the faults that are not suspected of any harm. A fault is a suspect if it is involved in a
+/// chain or, when the harm is unexplained, if it affected any event.
+fn harmless_faults(session: &Session, chains: &[ExplainedChain]) -> Vec<HarmlessFaultJson> {
+    let mut suspects = explain_run::involved_faults(session, chains);
+    if is_harm_unexplained(session) {
+        let injected = session.faults().into_iter().map(|(fault, _)| fault.id);
+        suspects.extend(injected.filter(|fault| session.activation_of(*fault).is_some()));
+    }
+    causes::harmless(session, &suspects)
+        .into_iter()
+        .map(|(id, text)| HarmlessFaultJson { id: id.to_string(), text })
+        .collect()
 }
 
 /// Returns whether the faults degraded a service graph without violating a guarantee. Cause
 /// analysis then does not run, so it is unknown which faults were harmless.
 fn is_harm_unexplained(session: &Session) -> bool {
-    let is_violation = |it: &Verdict| it.grade != Severity::Deviation && it.count > 0;
-    session.service_levels().is_some_and(|recorder| {
-        recorder.levels(session.clock()).overall().recovery > Recovery::Unaffected
-            && !session.verdicts().iter().any(is_violation)
-    })
+    let Some(recorder) = session.service_levels() else { return false };
+    let is_degraded = recorder.levels(session.clock()).overall().recovery > Recovery::Unaffected;
+    let is_violated = |verdict: &Verdict| verdict.grade != Severity::Deviation && verdict.count > 0;
+    is_degraded && !session.verdicts().iter().any(is_violated)
 }
 
 /// Lists, for each node and monitor, the time spent healthy, in a false alarm, in a gray failure
 /// and in a detected failure.
 fn monitor_views(session: &Session) -> Vec<MonitorViewJson> {
-    let (truth, now) = (session.panel().truth(), session.clock());
-    let of_node = |node: Address| {
-        truth.observed_health().of(node).map(move |(view, active)| {
-            let [well_us, alarm_us, gray_us, detected_us] =
-                Cell::ALL.map(|cell| active.time_in(cell, now).0);
-            let (monitor, probe, cell) = (view.monitor.to_string(), view.probe, active.cell.word());
-            let node = node.to_string();
-            MonitorViewJson { monitor, probe, node, cell, well_us, alarm_us, gray_us, detected_us }
-        })
-    };
-    (1..=truth.nodes()).map(Address::Node).flat_map(of_node).collect()
+    let cluster = session.panel().truth();
+    let mut views = Vec::new();
+    for node in (1..=cluster.nodes()).map(Address::Node) {
+        for (config, health) in cluster.observed_health().of(node) {
+            let micros_in = |state| health.time_in(state, session.clock()).0;
+            views.push(MonitorViewJson {
+                monitor: config.monitor.to_string(),
+                probe: config.probe,
+                node: node.to_string(),
+                cell: health.cell.word(),
+                well_us: micros_in(Cell::Well),
+                alarm_us: micros_in(Cell::Alarm),
+                gray_us: micros_in(Cell::Gray),
+                detected_us: micros_in(Cell::Detected),
+            });
+        }
+    }
+    views
 }
 
 impl VerdictJson {

@@ -1,12 +1,20 @@
 //! The question sheet and the answer sheet of a talk, as Markdown.
 //!
-//! Every text that comes from a file goes through `escape`.
+//! A talk is a series of steps (`Talk::beats`), some of which ask the audience a question. It may
+//! show an *incident*: a model of a real outage, whose *cascade* is its timeline of events.
+//!
+//! A sheet is a list of Markdown blocks. Every text that comes from a file goes through `escape`.
+//!
+//! A talk is either written by an author or *generated* from an incident file. A *what-if* is a
+//! rerun of an incident with one change. In a talk's data, `says` is a caption and `asks` a
+//! question.
+
+use itertools::Itertools;
 
 use super::markdown::{escape, table};
 use crate::english;
 use crate::incidents::{Class, Incident};
 use crate::lessons::glossary;
-use crate::sim::collections::Sort;
 use crate::talks::{Phase, Question, Talk, TalkStep};
 use crate::tui::app::talk_rehearsal::RehearsedScreen;
 use crate::tui::overview::talk_slides::Page;
@@ -17,7 +25,9 @@ const ANSWER_LINES_TOTAL: usize = 14;
 /// table gets this many fewer blank answer lines.
 const TIMELINE_TABLE_LINES: usize = 5;
 /// Maximum number of blank answer lines per question.
-const LINES_MAX: usize = 4;
+const ANSWER_LINES_MAX: usize = 4;
+/// Minimum number of blank lines per discussion question.
+const DISCUSSION_LINES_MIN: usize = 2;
 /// Length of a blank answer line in Markdown, in characters.
 const LINE_WIDTH: usize = 76;
 /// Maximum number of terms taken from the glossary for a talk that defines none.
@@ -30,7 +40,8 @@ pub(crate) struct Handout<'a> {
     pub(crate) name: &'a str,
     /// The screens at which the talk pauses, without the title slide.
     pub(crate) screens: &'a [RehearsedScreen],
-    /// What the question of each step takes for granted. It may be empty.
+    /// For each step, the facts that its question assumes, which are printed before the question. A
+    /// text may be empty.
     pub(crate) contexts: Vec<String>,
     /// How to solve the homework. It may be empty.
     pub(crate) solution: String,
@@ -42,6 +53,22 @@ pub(crate) struct Handout<'a> {
     pub(crate) links_screens: bool,
 }
 
+/// A step of the talk that asks the audience a question.
+struct QuestionStep<'a> {
+    /// The question's number on the sheet, from 1.
+    number: usize,
+    /// The step's index in the talk.
+    index: usize,
+    step: &'a TalkStep,
+    question: &'a Question,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Sheet {
+    Questions,
+    Answers,
+}
+
 /// Returns the file name of the talk's screenshot with the given 0-based index.
 pub(crate) fn screen_file(index: usize) -> String {
     format!("screen-{}.svg", index + 1)
@@ -50,47 +77,11 @@ pub(crate) fn screen_file(index: usize) -> String {
 impl Handout<'_> {
     /// Returns the question sheet, which can be handed out before the talk.
     pub(crate) fn question_sheet(&self) -> String {
-        let talk = self.talk;
-        let mut blocks =
-            vec![format!("# {}", escape(&talk.title)), escape(&talk.goal), self.diagram.clone()];
-        blocks.splice(2..2, self.simulation_notice());
+        let mut blocks = vec![format!("# {}", escape(&self.talk.title)), escape(&self.talk.goal)];
+        blocks.extend(self.simulation_notice());
+        blocks.push(self.diagram.clone());
         blocks.extend(self.terms());
-        let asked = self.question_steps();
-        // The steps of a cascade would give away the answers to questions about it.
-        let incidents = if asked.is_empty() { self.incidents() } else { Vec::new() };
-        // An incident's sources take room too.
-        let room = ANSWER_LINES_TOTAL - self.incidents().len().min(1) * TIMELINE_TABLE_LINES;
-        let lines = (room / (asked.len() + talk.discussion.len()).max(1)).clamp(1, LINES_MAX);
-        blocks.extend((!asked.is_empty()).then(|| "## Questions".to_owned()));
-        for (number, (index, step, question)) in (1..).zip(&asked) {
-            let answers = ('A'..).zip(&question.answers);
-            let answers =
-                answers.map(|(letter, answer)| format!("[ ] {letter}. {}", escape(answer.text())));
-            let run = talk.run(&step.run).filter(|run| !run.title.is_empty());
-            let run = run.map(|run| format!(" ({})", escape(&run.title))).unwrap_or_default();
-            let stem = self.stem(number, *index, question) + &run;
-            blocks.push(self.keep_on_one_page(&[
-                stem,
-                bullets(answers),
-                self.ruled_lines("Why?", lines),
-            ]));
-        }
-        for incident in incidents {
-            let task = format!(
-                "Give each step its role (latent fault, fault, error or failure) and its class ({}).",
-                Class::ALL.map(Class::title).join(", ")
-            );
-            let heading = "## The cascade".to_owned();
-            blocks.push(self.keep_on_one_page(&[heading, task, timeline_table(incident, false)]));
-        }
-        blocks.extend((!talk.discussion.is_empty()).then(|| "## Discussion".to_owned()));
-        for (number, question) in (asked.len() + 1..).zip(&talk.discussion) {
-            let stem = format!("**{number}. {}**", escape(question));
-            blocks.push(self.keep_on_one_page(&[stem, self.ruled_lines("Notes:", lines.max(2))]));
-        }
-        if asked.is_empty() && talk.discussion.is_empty() {
-            blocks.push(self.ruled_lines("Notes:", room));
-        }
+        blocks.extend(self.exercises());
         blocks.extend(self.homework("##"));
         blocks.extend(self.sources());
         blocks.join("\n\n") + "\n"
@@ -100,61 +91,138 @@ impl Handout<'_> {
     pub(crate) fn answer_sheet(&self) -> String {
         let mut blocks = vec![format!("## Answers: {}", escape(&self.talk.title))];
         blocks.extend(self.simulation_notice());
-        for (number, (step_index, _, question)) in (1..).zip(self.question_steps()) {
-            let mut answers: Vec<_> = ('A'..).zip(&question.answers).collect();
-            answers.order_by_key(|(_, answer)| answer.misconception().is_some());
-            let answers = answers.into_iter().map(|(letter, answer)| {
-                let (text, why) = (escape(answer.text()), markdown_sentence(answer.why()));
-                match answer.misconception() {
-                    None => format!("**Correct: {letter}** ({text}). {why}"),
-                    Some(_) => format!("Not {letter} ({text}). {why}"),
-                }
-            });
-            let stem = self.stem(number, step_index, question);
-            blocks.push(self.keep_on_one_page(&[
-                stem,
-                bullets(answers),
-                self.step_outcome(step_index),
-            ]));
+        for asked in self.question_steps() {
+            blocks.push(self.answered_question(&asked));
         }
         for incident in self.incidents() {
-            blocks.extend(["### The cascade".to_owned(), timeline_table(incident, true)]);
-            let explained =
-                incident.cascade.iter().filter(|it| !it.only_in_what_ifs && !it.why.is_empty());
-            let why = explained.map(|it| format!("**{}.** {}", escape(&it.says), escape(&it.why)));
-            blocks.extend(section("### Why", why));
-            let results =
-                incident.what_ifs.iter().take(self.talk.discussion.len()).filter_map(|it| {
-                    Some(escape(&format!(
-                        "{} Simulated result: {}",
-                        it.description(),
-                        it.result.as_ref()?.says
-                    )))
-                });
-            blocks.extend(section("### What-ifs", results.filter(|_| self.is_generated())));
+            blocks.extend(self.solved_cascade(incident));
         }
-        blocks.extend(self.steps());
+        blocks.extend(self.step_outcomes());
         blocks.extend(self.homework("###"));
-        blocks.extend(
-            (!self.solution.is_empty())
-                .then(|| format!("**Solution.** {}", escape(&self.solution))),
-        );
+        if !self.solution.is_empty() {
+            blocks.push(format!("**Solution.** {}", escape(&self.solution)));
+        }
         blocks.extend(self.terms());
         blocks.extend(self.modelling_notes());
         blocks.extend(self.sources());
         blocks.join("\n\n") + "\n"
     }
 
-    /// Returns a question with its number, after what it takes for granted.
-    fn stem(&self, number: usize, step: usize, question: &Question) -> String {
-        let question = escape(&question.question);
-        match self.contexts.get(step).filter(|it| !it.is_empty()) {
-            Some(context) => format!("**{number}.** {} **{question}**", escape(context)),
-            None => format!("**{number}. {question}**"),
+    /// Returns the part of the question sheet that students write on.
+    fn exercises(&self) -> Vec<String> {
+        let questions = self.question_steps();
+        let discussion = &self.talk.discussion;
+        let incidents = self.incidents();
+
+        // Share the page's blank lines among the questions. An incident reserves some even if its
+        // table is left out, because its sources take space.
+        let reserved_lines = if incidents.is_empty() { 0 } else { TIMELINE_TABLE_LINES };
+        let free_lines = ANSWER_LINES_TOTAL - reserved_lines;
+        let question_count = questions.len() + discussion.len();
+        let lines_each = (free_lines / question_count.max(1)).clamp(1, ANSWER_LINES_MAX);
+
+        let mut blocks = Vec::new();
+        // Set the cascade as an exercise only if there are no questions, because its steps would
+        // give away their answers.
+        if questions.is_empty() {
+            blocks.extend(incidents.into_iter().map(|incident| self.blank_cascade(incident)));
+        } else {
+            blocks.push("## Questions".to_owned());
+            blocks.extend(questions.iter().map(|asked| self.blank_question(asked, lines_each)));
+        }
+
+        if !discussion.is_empty() {
+            blocks.push("## Discussion".to_owned());
+        }
+        for (number, question) in (questions.len() + 1..).zip(discussion) {
+            let prompt = format!("**{number}. {}**", escape(question));
+            let notes = self.ruled_lines("Notes:", lines_each.max(DISCUSSION_LINES_MIN));
+            blocks.push(self.keep_on_one_page(&[prompt, notes]));
+        }
+
+        if question_count == 0 {
+            blocks.push(self.ruled_lines("Notes:", free_lines));
+        }
+        blocks
+    }
+
+    /// Formats a question with a box to tick for each answer, and `lines` lines for the reason.
+    fn blank_question(&self, asked: &QuestionStep, lines: usize) -> String {
+        let mut prompt = self.prompt(asked);
+        if let Some(run) = self.talk.run(&asked.step.run)
+            && !run.title.is_empty()
+        {
+            prompt = format!("{prompt} ({})", escape(&run.title));
+        }
+        let choices = ('A'..)
+            .zip(&asked.question.answers)
+            .map(|(letter, answer)| format!("[ ] {letter}. {}", escape(answer.text())));
+        self.keep_on_one_page(&[prompt, bullets(choices), self.ruled_lines("Why?", lines)])
+    }
+
+    /// Formats a question with the reason for each answer, the correct one first.
+    fn answered_question(&self, asked: &QuestionStep) -> String {
+        let mut correct = Vec::new();
+        let mut wrong = Vec::new();
+        for (letter, answer) in ('A'..).zip(&asked.question.answers) {
+            let text = escape(answer.text());
+            let why = markdown_sentence(answer.why());
+            match answer.misconception() {
+                None => correct.push(format!("**Correct: {letter}** ({text}). {why}")),
+                Some(_) => wrong.push(format!("Not {letter} ({text}). {why}")),
+            }
+        }
+        let answers = bullets(correct.into_iter().chain(wrong));
+        self.keep_on_one_page(&[self.prompt(asked), answers, self.step_outcome(asked.index)])
+    }
+
+    /// Formats a question's number, the facts that it assumes, and the question itself.
+    fn prompt(&self, asked: &QuestionStep) -> String {
+        let number = asked.number;
+        let question = escape(&asked.question.question);
+        match self.contexts.get(asked.index) {
+            Some(context) if !context.is_empty() => {
+                format!("**{number}.** {} **{question}**", escape(context))
+            }
+            _ => format!("**{number}. {question}**"),
         }
     }
 
-    fn homework(&self, level: &str) -> Vec<String> {
+    /// Asks students to classify the steps of an incident.
+    fn blank_cascade(&self, incident: &'static Incident) -> String {
+        let heading = "## The cascade".to_owned();
+        let task = format!(
+            "Give each step its role (latent fault, fault, error or failure) and its class ({}).",
+            Class::ALL.map(Class::title).join(", ")
+        );
+        self.keep_on_one_page(&[heading, task, timeline_table(incident, Sheet::Questions)])
+    }
+
+    /// Classifies and explains the steps of an incident. A generated talk also gets the result of
+    /// one what-if for each discussion question.
+    fn solved_cascade(&self, incident: &'static Incident) -> Vec<String> {
+        let mut blocks =
+            vec!["### The cascade".to_owned(), timeline_table(incident, Sheet::Answers)];
+
+        let reasons = incident
+            .cascade
+            .iter()
+            .filter(|step| !step.only_in_what_ifs && !step.why.is_empty())
+            .map(|step| format!("**{}.** {}", escape(&step.says), escape(&step.why)));
+        blocks.extend(section("### Why", reasons));
+
+        if self.is_generated() {
+            let discussed = incident.what_ifs.iter().take(self.talk.discussion.len());
+            let results = discussed.filter_map(|what_if| {
+                let result = &what_if.result.as_ref()?.says;
+                Some(escape(&format!("{} Simulated result: {result}", what_if.description())))
+            });
+            blocks.extend(section("### What-ifs", results));
+        }
+        blocks
+    }
+
+    fn homework(&self, heading_marker: &str) -> Vec<String> {
         let Some(homework) = &self.talk.homework else { return Vec::new() };
         let task = format!(
             "{} Start with `faultlab lab --talk {}` and inject at most {}. Switching a mechanism \
@@ -163,7 +231,7 @@ impl Handout<'_> {
             self.name,
             english::count(homework.faults, "fault")
         );
-        vec![format!("{level} Homework"), task]
+        vec![format!("{heading_marker} Homework"), task]
     }
 
     /// Returns whether the talk was generated from an incident file. If so, its questions and
@@ -172,24 +240,26 @@ impl Handout<'_> {
         self.talk.source_incident().is_some()
     }
 
-    /// Lists the steps of the talk that ask the audience a question, each with its index.
-    fn question_steps(&self) -> Vec<(usize, &TalkStep, &Question)> {
-        let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
-        steps
-            .filter_map(|(step_index, step)| Some((step_index, step, step.asks.as_ref()?)))
-            .collect()
+    fn question_steps(&self) -> Vec<QuestionStep<'_>> {
+        if self.is_generated() {
+            return Vec::new();
+        }
+        let mut questions = Vec::new();
+        for (index, step) in self.talk.beats.iter().enumerate() {
+            if let Some(question) = &step.asks {
+                questions.push(QuestionStep { number: questions.len() + 1, index, step, question });
+            }
+        }
+        questions
     }
 
     /// Lists the incidents that the talk shows, each once.
     fn incidents(&self) -> Vec<&'static Incident> {
         let mut incidents = Vec::new();
-        for incident in self
-            .talk
-            .runs
-            .iter()
-            .filter_map(|run| self.talk.source_incident().or_else(|| run.scenario.incident()))
-        {
-            if !incidents.contains(&incident) {
+        for run in &self.talk.runs {
+            if let Some(incident) = self.talk.source_incident().or_else(|| run.scenario.incident())
+                && !incidents.contains(&incident)
+            {
                 incidents.push(incident);
             }
         }
@@ -200,22 +270,32 @@ impl Handout<'_> {
     /// table and caption.
     fn step_outcome(&self, step_index: usize) -> String {
         let step = &self.talk.beats[step_index];
-        let ends = |shown: &RehearsedScreen| {
-            shown.stop.beat == step_index && shown.stop.phase == Phase::Stands
-        };
-        let Some(index) = self.screens.iter().position(ends) else { return String::new() };
-        let shown = &self.screens[index];
-        let link = self.links_screens.then(|| format!(" [Screen]({})", screen_file(index)));
-        let caption = escape(&step.says) + &link.unwrap_or_default();
-        if let Some(Page::Table(rows, _)) = shown.card.as_ref().and_then(|card| card.page.as_ref())
+        let final_screen = self.screens.iter().position(|screen| {
+            let is_end_of_step = screen.stop.phase == Phase::Stands;
+            screen.stop.beat == step_index && is_end_of_step
+        });
+        let Some(screen_index) = final_screen else { return String::new() };
+        let screen = &self.screens[screen_index];
+
+        let mut caption = escape(&step.says);
+        if self.links_screens {
+            caption = format!("{caption} [Screen]({})", screen_file(screen_index));
+        }
+
+        // A step that compares runs shows a table. Copy its text without the styles.
+        if let Some(card) = &screen.card
+            && let Some(Page::Table(styled_rows, _)) = &card.page
         {
-            let texts = rows.iter().map(|row| row.iter().map(|(_, text)| text.clone()).collect());
-            return format!("{}\n\n{caption}", table(&texts.collect::<Vec<_>>()));
+            let rows: Vec<Vec<String>> = styled_rows
+                .iter()
+                .map(|row| row.iter().map(|(_, text)| text.clone()).collect())
+                .collect();
+            return format!("{}\n\n{caption}", table(&rows));
         }
         // `step.beside` lists other runs that are shown side by side for comparison. The verdict
         // describes a single run, so print it only if there are no others.
-        if step.beside.is_empty() && !shown.verdict.is_empty() {
-            format!("*{}*: {caption}", escape(&shown.verdict))
+        if step.beside.is_empty() && !screen.verdict.is_empty() {
+            format!("*{}*: {caption}", escape(&screen.verdict))
         } else {
             caption
         }
@@ -223,15 +303,23 @@ impl Handout<'_> {
 
     /// Lists the outcome of every step. A talk with questions has only its comparisons listed,
     /// because a caption says little without its picture.
-    fn steps(&self) -> Vec<String> {
+    fn step_outcomes(&self) -> Vec<String> {
+        if self.is_generated() {
+            return Vec::new();
+        }
         let has_questions = !self.question_steps().is_empty();
-        let is_listed =
-            |it: &TalkStep| !has_questions || it.asks.is_none() && !it.compares.is_empty();
-        let listed =
-            self.talk.beats.iter().enumerate().filter(|it| !self.is_generated() && is_listed(it.1));
-        let heading = if has_questions { "### Comparisons" } else { "### The steps" };
-        let mut blocks: Vec<_> = listed.map(|it| self.step_outcome(it.0)).collect();
-        blocks.splice(0..0, (!blocks.is_empty()).then(|| heading.to_owned()));
+        let mut blocks = Vec::new();
+        for (index, step) in self.talk.beats.iter().enumerate() {
+            let is_plain_comparison = step.asks.is_none() && !step.compares.is_empty();
+            if !has_questions || is_plain_comparison {
+                blocks.push(self.step_outcome(index));
+            }
+        }
+
+        if !blocks.is_empty() {
+            let heading = if has_questions { "### Comparisons" } else { "### The steps" };
+            blocks.insert(0, heading.to_owned());
+        }
         blocks
     }
 
@@ -241,14 +329,15 @@ impl Handout<'_> {
         let mut terms = self.talk.words.clone();
         if terms.is_empty() {
             let questions =
-                self.question_steps().into_iter().map(|(.., asked)| asked.question.as_str());
-            let text = questions.chain([self.talk.goal.as_str()]).collect::<Vec<_>>().join(". ");
+                self.question_steps().into_iter().map(|asked| asked.question.question.as_str());
+            let text = questions.chain([self.talk.goal.as_str()]).join(". ");
             let used = glossary::terms_used_in(&text).into_iter().take(GLOSSARY_TERMS_MAX);
             terms.extend(used.map(|term| (term.name.clone(), term.definition.clone())));
         }
-        let define =
-            |(term, means): &(String, String)| format!("**{}**: {}", escape(term), escape(means));
-        section("### Terms", terms.iter().map(define))
+        let definitions = terms
+            .iter()
+            .map(|(term, definition)| format!("**{}**: {}", escape(term), escape(definition)));
+        section("### Terms", definitions)
     }
 
     fn sources(&self) -> Vec<String> {
@@ -259,7 +348,8 @@ impl Handout<'_> {
         section("### Sources", sources.map(|source| escape(&source)))
     }
 
-    /// These notes name what happens, so they would give answers away on the question sheet.
+    /// Returns the section on how the incidents were modelled. Only the answer sheet has it,
+    /// because the notes say what happens and would give answers away.
     fn modelling_notes(&self) -> Vec<String> {
         let notes = self.incidents().into_iter().flat_map(Incident::modelling_notes);
         section("### How the model was made", notes.map(|note| escape(&note)))
@@ -272,15 +362,20 @@ impl Handout<'_> {
     }
 
     /// Returns ruled lines to write on. The first has a label.
-    fn ruled_lines(&self, label: &str, lines: usize) -> String {
-        let line = |k: usize| match (self.is_html, if k == 0 { label } else { "" }) {
-            (true, label) => format!("<div class=\"line\">{label}</div>"),
+    fn ruled_lines(&self, label: &str, count: usize) -> String {
+        (0..count).map(|index| self.ruled_line(if index == 0 { label } else { "" })).join("\n\n")
+    }
+
+    fn ruled_line(&self, label: &str) -> String {
+        if self.is_html {
+            format!("<div class=\"line\">{label}</div>")
+        } else if label.is_empty() {
             // Start with `&nbsp;`, because Markdown renders a line of only underscores as a
             // horizontal rule.
-            (false, "") => format!("&nbsp;{}", "_".repeat(LINE_WIDTH)),
-            (false, label) => format!("{label} {}", "_".repeat(LINE_WIDTH - label.len())),
-        };
-        (0..lines).map(line).collect::<Vec<_>>().join("\n\n")
+            format!("&nbsp;{}", "_".repeat(LINE_WIDTH))
+        } else {
+            format!("{label} {}", "_".repeat(LINE_WIDTH - label.len()))
+        }
     }
 
     /// Joins Markdown blocks that should stay on one printed page.
@@ -290,25 +385,33 @@ impl Handout<'_> {
     }
 }
 
-/// Formats an incident's timeline as a table. The failure class and role columns are left blank for
-/// students unless `is_solved` is set.
-fn timeline_table(incident: &'static Incident, is_solved: bool) -> String {
-    let day = incident.actual_run();
-    let headers = ["UTC", "Step", "Class", "Role", "Source of the event"];
-    let steps = day.timeline().into_iter().map(|event| event.step);
-    let rows = steps.filter(|index| *index < incident.cascade.len()).map(|index| {
+/// Formats an incident's timeline as a table. On the question sheet, the class and the role are
+/// blank, and the source is left out to give them more space.
+fn timeline_table(incident: &'static Incident, sheet: Sheet) -> String {
+    let run = incident.actual_run();
+    let mut headings = ["UTC", "Step", "Class", "Role"].map(str::to_owned).to_vec();
+    if sheet == Sheet::Answers {
+        headings.push("Source of the event".to_owned());
+    }
+
+    let mut rows = vec![headings];
+    let steps = run.timeline().into_iter().map(|occurrence| occurrence.step);
+    // Higher indices are the steps of the recovery, which are not classified.
+    for index in steps.filter(|index| *index < incident.cascade.len()) {
         let step = incident.step(index);
-        let is_exact = day.occurred_at(index) == Some(0) || day.is_on_time(index);
-        let time = day.plain_time(index) + if is_exact { "" } else { " (simulated)" };
-        let labels = [step.class_title(), step.role_title()];
-        let [class, role] = if is_solved { labels } else { [""; 2] }.map(str::to_owned);
-        vec![time, step.says.clone(), class, role, day.source_label(index)]
-    });
-    let mut rows: Vec<Vec<String>> =
-        std::iter::once(headers.map(str::to_owned).to_vec()).chain(rows).collect();
-    if !is_solved {
-        // Drop the `Source` column to leave more room for the columns that students fill in.
-        rows.iter_mut().for_each(|row| _ = row.pop());
+        // Mark a time as simulated unless it is the documented one, or the step precedes the run
+        // (sample 0) and so has no time.
+        let is_exact = run.occurred_at(index) == Some(0) || run.is_on_time(index);
+        let time = run.plain_time(index) + if is_exact { "" } else { " (simulated)" };
+        let description = step.says.clone();
+        rows.push(match sheet {
+            Sheet::Questions => vec![time, description, String::new(), String::new()],
+            Sheet::Answers => {
+                let class = step.class_title().to_owned();
+                let role = step.role_title().to_owned();
+                vec![time, description, class, role, run.source_label(index)]
+            }
+        });
     }
     table(&rows)
 }
@@ -320,7 +423,7 @@ fn section(heading: &str, items: impl Iterator<Item = String>) -> Vec<String> {
 }
 
 fn bullets(items: impl Iterator<Item = String>) -> String {
-    items.map(|item| format!("- {}", item.trim_end())).collect::<Vec<_>>().join("\n")
+    items.map(|item| format!("- {}", item.trim_end())).join("\n")
 }
 
 fn markdown_sentence(clause: &str) -> String {

@@ -1,12 +1,19 @@
 //! Export of a run's trace and client history as JSON Lines.
 //!
 //! The run is replayed from its inputs, so the export includes records that a long session has
-//! already discarded. The replay must produce the same digest.
+//! already discarded. The replay must produce the same digest. The names of events and their fields
+//! are released, so some differ from the names in the code.
+//!
+//! The trace has one object per record: its `id`, time (`at_us`), node or client (`who`), causes
+//! (`because`) and event name (`what`), together with the event's own fields. The `of_*` functions
+//! map each kind of event to its name and fields. The history has only the start and the end of
+//! each request, for an external consistency checker.
 
 use std::fmt::Write;
 use std::ops::ControlFlow;
 use std::path::Path;
 
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::control_characters::escaped_json;
@@ -14,124 +21,165 @@ use crate::cli::files;
 use crate::cli::{CliError, Result};
 use crate::lab::text::trace_record;
 use crate::lab::{Session, Trial};
-use crate::sim::Decision;
 use crate::sim::{
-    Address, CallEvent, CallFailure, CallId, CausalParent, ClientReport, DropReason, EventKind,
-    InstanceEvent, MessageSummary, Op, Outcome, ProbeFailure, ProbeKind, ProtocolEvent, Record,
-    TraceLevel,
+    Address, CallEvent, CallFailure, CallId, CausalParent, ClientReport, Decision, DropReason,
+    EventKind, InstanceEvent, MessageSummary, Op, Outcome, ProbeFailure, ProbeKind, ProtocolEvent,
+    Record, Slot, StoredVersion, TraceLevel,
 };
 
 /// Writes the trace of a run to one file and its client history to another.
 pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) -> Result<()> {
-    let (mut records, mut calls) = (String::new(), String::new());
-    let mut take = |record: &Record| {
+    let mut trace_lines = String::new();
+    let mut history_lines = String::new();
+    let level = if trace.is_some() { TraceLevel::Everything } else { TraceLevel::Milestones };
+    let mut replay =
+        Trial::with(session.scenario(), session.seed(), session.journal().to_vec(), level);
+    replay.run(session.clock(), |record, _| {
         if trace.is_some() {
-            let mut json = record_json(record);
-            if record.decision().is_some() {
-                json["text"] = json!(trace_record::describe(
-                    record,
-                    &session.scenario().protocol.entry().words
-                ));
-            }
-            write_json_line(&mut records, &json);
+            let _ = writeln!(trace_lines, "{}", record_json(session, record));
         }
-        if let (Some(_), EventKind::Client(note)) = (history, &record.what)
-            && let Some(entry) = history_entry(record, note)
+        if history.is_some()
+            && let Some(entry) = history_entry(record)
         {
-            write_json_line(&mut calls, &entry);
+            let _ = writeln!(history_lines, "{entry}");
         }
-    };
-    let journal = session.journal().to_vec();
-    let keep = if trace.is_some() { TraceLevel::Everything } else { TraceLevel::Milestones };
-    let mut again = Trial::with(session.scenario(), session.seed(), journal, keep);
-    again.run(session.clock(), |record, _| {
-        take(record);
         ControlFlow::Continue(())
     });
-    if again.world().digest() != session.digest() {
-        let moves = session.position().moves;
+
+    if replay.world().digest() != session.digest() {
+        let events = session.position().moves;
         return Err(CliError::from(format!(
-            "the run is not deterministic: it diverged before event {moves}"
+            "the run is not deterministic: it diverged before event {events}"
         )));
     }
-    for (path, lines) in [(trace, records), (history, calls)] {
-        if let Some(path) = path {
-            files::write_out(path, &escaped_json(&lines))?;
-        }
+
+    if let Some(path) = trace {
+        files::write_out(path, &escaped_json(&trace_lines))?;
+    }
+    if let Some(path) = history {
+        files::write_out(path, &escaped_json(&history_lines))?;
     }
     Ok(())
 }
 
-fn write_json_line(out: &mut String, value: &Value) {
-    let _ = writeln!(out, "{value}");
+/// An event's name and fields, while its JSON object is being built.
+struct EventJson {
+    name: &'static str,
+    fields: Map<String, Value>,
 }
 
-fn record_json(record: &Record) -> Value {
-    let because = |because: &CausalParent| match because {
+fn event(name: &'static str) -> EventJson {
+    EventJson { name, fields: Map::new() }
+}
+
+impl EventJson {
+    fn with(mut self, field: &str, value: impl Serialize) -> EventJson {
+        self.fields.insert(field.to_owned(), json!(value));
+        self
+    }
+
+    fn with_message(self, summary: &MessageSummary) -> EventJson {
+        let named_values = summary.kind.fields.iter().zip(summary.values);
+        let values = named_values.map(|(name, value)| ((*name).to_owned(), json!(value))).collect();
+        let mut json = self.with("message", summary.kind.name);
+        json.fields.insert("values".to_owned(), Value::Object(values));
+        json
+    }
+
+    fn with_log_entry(self, slot: u64, entry: Slot) -> EventJson {
+        self.with("slot", slot)
+            .with("epoch", entry.epoch)
+            .with("value", entry.value)
+            .with("content", format!("{:016x}", entry.content))
+    }
+
+    fn with_stored_version(self, stored: &StoredVersion) -> EventJson {
+        let (stamp, writer) = stored.version;
+        self.with("key", stored.key)
+            .with("value", stored.value)
+            .with("version", json!({ "stamp": stamp, "by": writer.to_string() }))
+    }
+
+    fn with_request(self, request: CallId) -> EventJson {
+        self.with("call", request.to_string()).with("attempt", request.attempt)
+    }
+
+    fn with_transaction(self, transaction: CallId) -> EventJson {
+        self.with("transaction", transaction.to_string()).with("attempt", transaction.attempt)
+    }
+
+    fn with_service(self, service: Address) -> EventJson {
+        self.with("service", service.to_string())
+    }
+
+    fn with_probe_failure(self, failure: ProbeFailure) -> EventJson {
+        let (why, service) = match failure {
+            ProbeFailure::NoWorker => ("no_worker", None),
+            ProbeFailure::QueueFull => ("queue_full", None),
+            ProbeFailure::Starting => ("starting", None),
+            ProbeFailure::Hung => ("hung", None),
+            ProbeFailure::Call(service, why) => (failure_id(why), Some(service.to_string())),
+        };
+        self.with("why", why).with("service", service)
+    }
+}
+
+fn record_json(session: &Session, record: &Record) -> Value {
+    let causes = record.because.iter().map(|parent| match parent {
         CausalParent::Of(id) => json!({ "of": id.0 }),
+        // This event, such as a crash, may have kept an expected message from arriving.
         CausalParent::LackOf(id) => json!({ "lack_of": id.0 }),
-    };
-    let (what, mut fields) = of_event_kind(&record.what);
-    fields.insert("id".to_owned(), json!(record.id.0));
-    fields.insert("at_us".to_owned(), json!(record.at.0));
-    fields.insert("who".to_owned(), json!(record.who.map(|who| who.to_string())));
-    let causes: Vec<Value> = record.because.iter().map(because).collect();
-    fields.insert("because".to_owned(), Value::Array(causes));
-    fields.insert("what".to_owned(), json!(what));
-    Value::Object(fields)
+    });
+
+    let EventJson { name, fields } = of_event_kind(&record.what);
+    let mut json = Value::Object(fields);
+    json["id"] = json!(record.id.0);
+    json["at_us"] = json!(record.at.0);
+    json["who"] = json!(record.who.map(|address| address.to_string()));
+    json["because"] = Value::Array(causes.collect());
+    json["what"] = json!(name);
+    // A decision's details are exported as a sentence, in the protocol's own terms.
+    if record.decision().is_some() {
+        let terminology = &session.scenario().protocol.entry().words;
+        json["text"] = json!(trace_record::describe(record, terminology));
+    }
+    json
 }
 
-fn fields<'a>(pairs: impl IntoIterator<Item = (&'a str, Value)>) -> Map<String, Value> {
-    pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
-}
-
-fn of_event_kind(what: &EventKind) -> (&'static str, Map<String, Value>) {
-    let message = |name: &str, who: String, summary: &MessageSummary| {
-        let values = summary.kind.fields.iter().zip(summary.values);
-        let values: Map<String, Value> =
-            values.map(|(name, value)| ((*name).to_owned(), json!(value))).collect();
-        fields([
-            (name, json!(who)),
-            ("message", json!(summary.kind.name)),
-            ("values", Value::Object(values)),
-        ])
-    };
-    match what {
-        EventKind::Booted => ("booted", Map::new()),
-        EventKind::Sent { to, detail: summary } => ("sent", message("to", to.to_string(), summary)),
-        EventKind::Delivered { from, detail: summary } => {
-            ("delivered", message("from", from.to_string(), summary))
+fn of_event_kind(kind: &EventKind) -> EventJson {
+    match kind {
+        EventKind::Booted => event("booted"),
+        EventKind::Sent { to, detail } => {
+            event("sent").with("to", to.to_string()).with_message(detail)
         }
-        EventKind::Withheld { from, detail: summary, why } => {
-            let mut withheld = message("from", from.to_string(), summary);
-            withheld.insert("why".to_owned(), json!(of_drop_reason(*why)));
-            ("withheld", withheld)
+        EventKind::Delivered { from, detail } => {
+            event("delivered").with("from", from.to_string()).with_message(detail)
         }
-        EventKind::Fired { timer } => ("fired", fields([("timer", json!(timer))])),
-        EventKind::Saved { ticket } => ("saved", fields([("ticket", json!(ticket))])),
-        EventKind::Synced { ticket } => ("synced", fields([("ticket", json!(ticket))])),
-        EventKind::Forgot { writes } => ("forgot", fields([("writes", json!(writes))])),
-        EventKind::Corrupted { spot } => {
-            let place = json!(spot.words());
-            ("corrupted", fields([("place", place)]))
-        }
-        EventKind::Noted(note) => of_protocol_event(note),
-        EventKind::Client(note) => client_event_fields(note),
-        EventKind::Call(event) => of_call_event(*event),
-        EventKind::Life(process_state) => ("life", fields([("life", json!(process_state.word()))])),
-        EventKind::Injected(fault) => ("injected", fields([("fault", json!(fault.to_string()))])),
+        EventKind::Withheld { from, detail, why } => event("withheld")
+            .with("from", from.to_string())
+            .with_message(detail)
+            .with("why", drop_reason(*why)),
+        EventKind::Fired { timer } => event("fired").with("timer", timer),
+        EventKind::Saved { ticket } => event("saved").with("ticket", ticket),
+        EventKind::Synced { ticket } => event("synced").with("ticket", ticket),
+        EventKind::Forgot { writes } => event("forgot").with("writes", writes),
+        EventKind::Corrupted { spot } => event("corrupted").with("place", spot.words()),
+        EventKind::Noted(protocol_event) => of_protocol_event(protocol_event),
+        EventKind::Client(report) => of_client_report(report),
+        EventKind::Call(call_event) => of_call_event(*call_event),
+        EventKind::Life(process_state) => event("life").with("life", process_state.word()),
+        EventKind::Injected(fault) => event("injected").with("fault", fault.to_string()),
         EventKind::Pulled { fault, lever: primitive } => {
-            let primitive = json!(format!("{primitive:?}"));
-            ("pulled", fields([("fault", json!(fault.to_string())), ("lever", primitive)]))
+            event("pulled").with("fault", fault.to_string()).with("lever", format!("{primitive:?}"))
         }
-        EventKind::Healed(fault) => ("healed", fields([("fault", json!(fault.to_string()))])),
+        EventKind::Healed(fault) => event("healed").with("fault", fault.to_string()),
         EventKind::Switched { switch, on } => {
-            ("switched", fields([("switch", json!(switch)), ("on", json!(on))]))
+            event("switched").with("switch", switch).with("on", on)
         }
     }
 }
 
-fn of_drop_reason(why: DropReason) -> String {
+fn drop_reason(why: DropReason) -> String {
     match why {
         DropReason::Network => "lost by the network".to_owned(),
         DropReason::Congested => "network full".to_owned(),
@@ -146,59 +194,119 @@ fn of_drop_reason(why: DropReason) -> String {
     }
 }
 
-fn of_protocol_event(note: &ProtocolEvent) -> (&'static str, Map<String, Value>) {
-    match note {
+fn of_protocol_event(protocol_event: &ProtocolEvent) -> EventJson {
+    match protocol_event {
         ProtocolEvent::Role { role, epoch } => {
-            ("role", fields([("role", json!(role.word())), ("epoch", json!(epoch))]))
+            event("role").with("role", role.word()).with("epoch", epoch)
         }
         ProtocolEvent::Voted { epoch, candidate } => {
-            let candidate = json!(candidate.to_string());
-            ("voted", fields([("epoch", json!(epoch)), ("candidate", candidate)]))
+            event("voted").with("epoch", epoch).with("candidate", candidate.to_string())
         }
-        ProtocolEvent::Appended { slot, entry } => ("appended", slot_fields(*slot, *entry)),
-        ProtocolEvent::Truncated { from } => ("truncated", fields([("from", json!(from))])),
-        ProtocolEvent::Restored(log) => ("restored", fields([("entries", json!(log.len()))])),
-        ProtocolEvent::Prepared { slot, entry } => ("prepared", slot_fields(*slot, *entry)),
-        ProtocolEvent::Decided { slot, entry } => ("decided", slot_fields(*slot, *entry)),
-        ProtocolEvent::Holds(held) => ("holds", stored_version_fields(held)),
-        ProtocolEvent::Found(copies) => ("found", fields([("copies", json!(copies.len()))])),
-        ProtocolEvent::Overloaded { waiting } => {
-            ("overloaded", fields([("waiting", json!(waiting))]))
-        }
+        ProtocolEvent::Appended { slot, entry } => event("appended").with_log_entry(*slot, *entry),
+        ProtocolEvent::Truncated { from } => event("truncated").with("from", from),
+        ProtocolEvent::Restored(log) => event("restored").with("entries", log.len()),
+        ProtocolEvent::Prepared { slot, entry } => event("prepared").with_log_entry(*slot, *entry),
+        ProtocolEvent::Decided { slot, entry } => event("decided").with_log_entry(*slot, *entry),
+        ProtocolEvent::Holds(stored) => event("holds").with_stored_version(stored),
+        ProtocolEvent::Found(versions) => event("found").with("copies", versions.len()),
+        ProtocolEvent::Overloaded { waiting } => event("overloaded").with("waiting", waiting),
         ProtocolEvent::Taken { connections, waiting } => {
-            ("taken", fields([("connections", json!(connections)), ("waiting", json!(waiting))]))
+            event("taken").with("connections", connections).with("waiting", waiting)
         }
-        ProtocolEvent::Impaired { by } => ("impaired", fields([("by", json!(by))])),
-        ProtocolEvent::Mended { by } => ("mended", fields([("by", json!(by))])),
-        ProtocolEvent::Relieved => ("relieved", Map::new()),
-        ProtocolEvent::Repairs => ("repairs", Map::new()),
-        ProtocolEvent::Instance(event) => of_instance_event(*event),
-        ProtocolEvent::Suspects(about) => {
-            ("suspects", fields([("about", json!(about.to_string()))]))
-        }
-        ProtocolEvent::Trusts(about) => ("trusts", fields([("about", json!(about.to_string()))])),
-        ProtocolEvent::Buries(about) => ("buries", fields([("about", json!(about.to_string()))])),
-        ProtocolEvent::Stored { epoch } => ("stored", fields([("epoch", json!(epoch))])),
+        ProtocolEvent::Impaired { by } => event("impaired").with("by", by),
+        ProtocolEvent::Mended { by } => event("mended").with("by", by),
+        ProtocolEvent::Relieved => event("relieved"),
+        ProtocolEvent::Repairs => event("repairs"),
+        ProtocolEvent::Instance(instance_event) => of_instance_event(*instance_event),
+        ProtocolEvent::Suspects(node) => event("suspects").with("about", node.to_string()),
+        ProtocolEvent::Trusts(node) => event("trusts").with("about", node.to_string()),
+        ProtocolEvent::Buries(node) => event("buries").with("about", node.to_string()),
+        ProtocolEvent::Stored { epoch } => event("stored").with("epoch", epoch),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
-            let participants = ("participants", json!(participants));
-            ("began", transaction_fields(*transaction, participants))
+            event("began").with_transaction(*transaction).with("participants", participants)
         }
         ProtocolEvent::TransactionVoted { transaction, yes } => {
-            ("voted", transaction_fields(*transaction, ("yes", json!(yes))))
+            event("voted").with_transaction(*transaction).with("yes", yes)
         }
         ProtocolEvent::TransactionEnded { transaction, commit } => {
-            ("ended", transaction_fields(*transaction, ("commit", json!(commit))))
+            event("ended").with_transaction(*transaction).with("commit", commit)
         }
         ProtocolEvent::Contained { by, from } => {
-            ("contained", fields([("by", json!(by)), ("from", json!(from.to_string()))]))
+            event("contained").with("by", by).with("from", from.to_string())
         }
-        ProtocolEvent::Accuses { culprit, slot, proof } => {
-            let culprit = json!(culprit.to_string());
-            let proof = [("culprit", culprit), ("slot", json!(slot)), ("proof", json!(proof))];
-            ("accuses", fields(proof))
-        }
+        ProtocolEvent::Accuses { culprit, slot, proof } => event("accuses")
+            .with("culprit", culprit.to_string())
+            .with("slot", slot)
+            .with("proof", proof),
         ProtocolEvent::Other(name, numbers) => {
-            ("noted", fields([("note", json!(name)), ("numbers", json!(numbers))]))
+            event("noted").with("note", name).with("numbers", numbers)
+        }
+    }
+}
+
+fn of_instance_event(instance_event: InstanceEvent) -> EventJson {
+    match instance_event {
+        InstanceEvent::Standby => event("standby"),
+        InstanceEvent::Added { replicas } => event("added").with("replicas", replicas),
+        InstanceEvent::Restarted(why) => event("restarted").with_probe_failure(why),
+        InstanceEvent::Starting => event("starting"),
+        InstanceEvent::Started => event("started"),
+        InstanceEvent::Promoted => event("promoted"),
+        InstanceEvent::Demoted { stranded } => event("demoted").with("stranded", stranded),
+        InstanceEvent::Published => event("published"),
+        InstanceEvent::Action { index } => event("action").with("index", index),
+    }
+}
+
+fn of_client_report(report: &ClientReport) -> EventJson {
+    match report {
+        ClientReport::Called { call, .. } => event("called").with_request(*call),
+        ClientReport::Retried { call, .. } => event("retried").with_request(*call),
+        ClientReport::Returned { call, .. } => event("returned").with_request(*call),
+        ClientReport::GaveUp { call, .. } => event("gave up").with_request(*call),
+        ClientReport::Spared { call, .. } => event("spared").with_request(*call),
+        ClientReport::Circuit { call, .. } => event("circuit").with_request(*call),
+        ClientReport::Avoided { call, node, by } => {
+            event("avoided").with_request(*call).with("node", node.to_string()).with("by", by)
+        }
+        ClientReport::Saw(attempt) => event("saw")
+            .with("node", attempt.node.to_string())
+            .with("took_us", attempt.took.0)
+            .with("answered", attempt.answered),
+        ClientReport::Watches { probe, within } => {
+            event("watches").with("probe", probe).with("within_us", within.0)
+        }
+        ClientReport::Judged { node, healthy, by } => {
+            event("judged").with("node", node.to_string()).with("healthy", healthy).with("by", by)
+        }
+    }
+}
+
+fn of_call_event(call_event: CallEvent) -> EventJson {
+    match call_event {
+        CallEvent::Failed { service, instance, why } => event("attempt_failed")
+            .with_service(service)
+            .with("instance", instance.map(|address| address.to_string()))
+            .with("why", failure_id(why)),
+        CallEvent::Hedged { service } => event("hedged").with_service(service),
+        CallEvent::FellBack { from, to } => {
+            event("fell_back").with_service(from).with("fallback", to.to_string())
+        }
+        CallEvent::Skipped { service } => event("skipped").with_service(service),
+        CallEvent::Expired => event("expired"),
+        CallEvent::ProbeFailed { probe, why } => {
+            let probe = if probe == ProbeKind::Liveness { "liveness" } else { "readiness" };
+            event("probe_failed").with_probe_failure(why).with("probe", probe)
+        }
+        CallEvent::Enqueued { backlog } => event("enqueued").with("backlog", backlog),
+        CallEvent::Requeued => event("requeued"),
+        CallEvent::Acknowledged { backlog, age } => {
+            event("acknowledged").with("backlog", backlog).with("age_us", age.0)
+        }
+        CallEvent::DeadLettered => event("dead_lettered"),
+        CallEvent::Decision(Decision { request, .. }) => {
+            let request = request.map(|(client, serial)| format!("{client}#{serial}"));
+            event("decision").with("request", request)
         }
     }
 }
@@ -218,151 +326,48 @@ pub(super) const fn failure_id(why: CallFailure) -> &'static str {
     }
 }
 
-fn of_call_event(event: CallEvent) -> (&'static str, Map<String, Value>) {
-    let of = |service: Address| ("service", json!(service.to_string()));
-    match event {
-        CallEvent::Failed { service, instance, why } => {
-            let instance = ("instance", json!(instance.map(|it| it.to_string())));
-            ("attempt_failed", fields([of(service), instance, ("why", json!(failure_id(why)))]))
-        }
-        CallEvent::Hedged { service } => ("hedged", fields([of(service)])),
-        CallEvent::FellBack { from, to } => {
-            ("fell_back", fields([of(from), ("fallback", json!(to.to_string()))]))
-        }
-        CallEvent::Skipped { service } => ("skipped", fields([of(service)])),
-        CallEvent::Expired => ("expired", Map::new()),
-        CallEvent::ProbeFailed { probe, why } => {
-            let mut all = of_probe_failure(why);
-            let probe = if probe == ProbeKind::Liveness { "liveness" } else { "readiness" };
-            all.insert("probe".to_owned(), json!(probe));
-            ("probe_failed", all)
-        }
-        CallEvent::Enqueued { backlog } => ("enqueued", fields([("backlog", json!(backlog))])),
-        CallEvent::Requeued => ("requeued", Map::new()),
-        CallEvent::Acknowledged { backlog, age } => {
-            ("acknowledged", fields([("backlog", json!(backlog)), ("age_us", json!(age.0))]))
-        }
-        CallEvent::DeadLettered => ("dead_lettered", Map::new()),
-        CallEvent::Decision(Decision { request, .. }) => {
-            let request = request.map(|(client, serial)| format!("{client}#{serial}"));
-            ("decision", fields([("request", json!(request))]))
-        }
-    }
-}
-
-fn of_instance_event(event: InstanceEvent) -> (&'static str, Map<String, Value>) {
-    match event {
-        InstanceEvent::Standby => ("standby", Map::new()),
-        InstanceEvent::Added { replicas } => ("added", fields([("replicas", json!(replicas))])),
-        InstanceEvent::Restarted(why) => ("restarted", of_probe_failure(why)),
-        InstanceEvent::Starting => ("starting", Map::new()),
-        InstanceEvent::Started => ("started", Map::new()),
-        InstanceEvent::Promoted => ("promoted", Map::new()),
-        InstanceEvent::Demoted { stranded } => ("demoted", fields([("stranded", json!(stranded))])),
-        InstanceEvent::Published => ("published", Map::new()),
-        InstanceEvent::Action { index } => ("action", fields([("index", json!(index))])),
-    }
-}
-
-fn of_probe_failure(why: ProbeFailure) -> Map<String, Value> {
-    let (why, service) = match why {
-        ProbeFailure::NoWorker => ("no_worker", None),
-        ProbeFailure::QueueFull => ("queue_full", None),
-        ProbeFailure::Starting => ("starting", None),
-        ProbeFailure::Hung => ("hung", None),
-        ProbeFailure::Call(service, why) => (failure_id(why), Some(service.to_string())),
-    };
-    fields([("why", json!(why)), ("service", json!(service))])
-}
-
-fn stored_version_fields(held: &crate::sim::StoredVersion) -> Map<String, Value> {
-    let (stamp, by) = held.version;
-    let version = json!({ "stamp": stamp, "by": by.to_string() });
-    fields([("key", json!(held.key)), ("value", json!(held.value)), ("version", version)])
-}
-
-fn transaction_fields(transaction: CallId, more: (&'static str, Value)) -> Map<String, Value> {
-    let (call, attempt) = (json!(transaction.to_string()), json!(transaction.attempt));
-    fields([("transaction", call), ("attempt", attempt), more])
-}
-
-fn client_event_fields(note: &ClientReport) -> (&'static str, Map<String, Value>) {
-    let of_call = |call: &CallId| {
-        [("call", json!(call.to_string())), ("attempt", json!(call.attempt))].into_iter()
-    };
-    let target = |node: &Address| ("node", json!(node.to_string()));
-    match note {
-        ClientReport::Called { call, .. } => ("called", fields(of_call(call))),
-        ClientReport::Retried { call, .. } => ("retried", fields(of_call(call))),
-        ClientReport::Returned { call, .. } => ("returned", fields(of_call(call))),
-        ClientReport::GaveUp { call, .. } => ("gave up", fields(of_call(call))),
-        ClientReport::Spared { call, .. } => ("spared", fields(of_call(call))),
-        ClientReport::Circuit { call, .. } => ("circuit", fields(of_call(call))),
-        ClientReport::Avoided { call, node: at, by } => {
-            ("avoided", fields(of_call(call).chain([target(at), ("by", json!(by))])))
-        }
-        ClientReport::Saw(saw) => {
-            let (took, answered) = (json!(saw.took.0), json!(saw.answered));
-            ("saw", fields([target(&saw.node), ("took_us", took), ("answered", answered)]))
-        }
-        ClientReport::Watches { probe, within } => {
-            ("watches", fields([("probe", json!(probe)), ("within_us", json!(within.0))]))
-        }
-        ClientReport::Judged { node: at, healthy, by } => {
-            ("judged", fields([target(at), ("healthy", json!(healthy)), ("by", json!(by))]))
-        }
-    }
-}
-
-fn slot_fields(slot: u64, entry: crate::sim::Slot) -> Map<String, Value> {
-    let (epoch, value) = (json!(entry.epoch), json!(entry.value));
-    let content = json!(format!("{:016x}", entry.content));
-    fields([("slot", json!(slot)), ("epoch", epoch), ("value", value), ("content", content)])
-}
-
 /// Converts the start or end of a request to a history entry, in the format described at
 /// `run::Args::history`.
 ///
 /// Checkers pair entries by process and allow only one open request per process. A client can have
 /// many requests open, so each request is its own process.
-fn history_entry(record: &Record, note: &ClientReport) -> Option<Value> {
-    let entry = |kind: &str, call: &CallId, op: &Op, value: Option<u64>| {
-        let operation = match op {
-            Op::Read { .. } => "read",
-            Op::Write { .. } => "write",
-        };
-        json!({
-            "at_us": record.at.0,
-            "client": call.client.to_string(),
-            "process": call.to_string(),
-            "type": kind,
-            "operation": operation,
-            "key": op.key(),
-            "value": value,
-        })
-    };
-    let written = |op: &Op| match op {
-        Op::Read { .. } => None,
-        Op::Write { value, .. } => Some(*value),
-    };
-    match note {
-        ClientReport::Called { call, op } => Some(entry("invoke", call, op, written(op))),
+fn history_entry(record: &Record) -> Option<Value> {
+    let EventKind::Client(report) = &record.what else { return None };
+    let (kind, call, op, value) = match *report {
+        ClientReport::Called { call, op } => ("invoke", call, op, written_value(op)),
+        ClientReport::GaveUp { call, op } => ("info", call, op, written_value(op)),
+        ClientReport::Returned { call, op, outcome } => match outcome {
+            // A partial or cached response is encoded as a read of a sentinel, which is no value.
+            Outcome::IN_PART | Outcome::OLD => ("ok", call, op, None),
+            Outcome::Read(value) => ("ok", call, op, value),
+            Outcome::Refused | Outcome::Busy => ("fail", call, op, written_value(op)),
+            Outcome::Written | Outcome::Redirect(_) => ("ok", call, op, written_value(op)),
+        },
         ClientReport::Retried { .. }
         | ClientReport::Spared { .. }
         | ClientReport::Circuit { .. }
         | ClientReport::Avoided { .. }
         | ClientReport::Saw(_)
         | ClientReport::Watches { .. }
-        | ClientReport::Judged { .. } => None,
-        ClientReport::Returned { call, op, outcome } => {
-            let (kind, value) = match *outcome {
-                Outcome::IN_PART | Outcome::OLD => ("ok", None),
-                Outcome::Read(value) => ("ok", value),
-                Outcome::Refused | Outcome::Busy => ("fail", written(op)),
-                Outcome::Written | Outcome::Redirect(_) => ("ok", written(op)),
-            };
-            Some(entry(kind, call, op, value))
-        }
-        ClientReport::GaveUp { call, op } => Some(entry("info", call, op, written(op))),
+        | ClientReport::Judged { .. } => return None,
+    };
+    Some(json!({
+        "at_us": record.at.0,
+        "client": call.client.to_string(),
+        "process": call.to_string(),
+        "type": kind,
+        "operation": match op {
+            Op::Read { .. } => "read",
+            Op::Write { .. } => "write",
+        },
+        "key": op.key(),
+        "value": value,
+    }))
+}
+
+const fn written_value(op: Op) -> Option<u64> {
+    match op {
+        Op::Read { .. } => None,
+        Op::Write { value, .. } => Some(value),
     }
 }

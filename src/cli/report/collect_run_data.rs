@@ -1,8 +1,20 @@
 //! Measurements of one run: every request, every violation, and when each fault was active.
+//!
+//! They are collected by replaying the run. Along the way, the oracles (property checkers) raise
+//! *findings*. A finding of severity `Deviation` is a tolerated error, and any other is a
+//! *violation*. At the end, each oracle gives a *verdict* on its property.
+//!
+//! The *SLO* is the scenario's limit on the latency of a request.
+//!
+//! Two properties report lost writes, but their findings name only some of the writes, so the rest
+//! are worked out here. For `no_lost_write`, the request history is compared with the values on the
+//! new primary. For `durable`, a second replay stops at each election that lost writes, and
+//! inspects the new leader's log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use crate::lab::assessment::properties::is_rate;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::session::read_checker::{BadRead, ReadChecker};
 use crate::lab::session::request_log::{Contract, Status};
@@ -12,9 +24,12 @@ use crate::oracles::state::observed_health;
 use crate::oracles::{Finding, History, Operation, Severity, Signal, Subject, Verdict};
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, CallId, ClientReport, EventId, EventKind, FaultId, Instant, MessageClass, Op, Outcome,
-    ProcessState, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
+    Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant,
+    MessageClass, Op, Outcome, ProcessState, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
 };
+
+/// A client's address, and the client's serial number for one request.
+pub type RequestId = (Address, u32);
 
 /// A client request that has ended.
 #[derive(Clone, Copy, Debug)]
@@ -23,15 +38,34 @@ pub struct Request {
     pub ended: Instant,
     pub status: Status,
     /// What was wrong with the value, if this is an incorrect read.
-    pub read: Option<BadRead>,
+    pub bad_read: Option<BadRead>,
 }
 
 impl Request {
+    /// Returns the response, or `None` if the request got none.
+    pub fn outcome(&self) -> Option<Outcome> {
+        self.operation.returned.map(|(_, outcome)| outcome)
+    }
+
     /// Returns the latency, if the request succeeded.
-    pub fn success(&self) -> Option<Span> {
+    pub fn success_latency(&self) -> Option<Span> {
         let (at, outcome) = self.operation.returned?;
         let is_success = !self.status.is_failed() && outcome != Outcome::Refused;
         is_success.then(|| at.since(self.operation.called_at))
+    }
+
+    pub fn is_success(&self) -> bool {
+        self.success_latency().is_some()
+    }
+
+    /// Returns whether the request succeeded, but took longer than `slo`.
+    pub fn is_slow(&self, slo: Span) -> bool {
+        self.success_latency().is_some_and(|latency| latency > slo)
+    }
+
+    /// Returns whether the response was incomplete.
+    pub fn is_partial(&self) -> bool {
+        self.outcome() == Some(Outcome::IN_PART)
     }
 
     /// Returns the key and the value, if this is a write.
@@ -48,13 +82,47 @@ impl Request {
 pub struct ActivePeriod {
     pub began: Instant,
     pub ended: Option<Instant>,
-    /// The affected node that was the leader when the fault took effect, and its role.
-    pub leader: Option<(Address, Role)>,
+    /// The affected node that was the leader when the fault took effect.
+    pub leader: Option<Leader>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Leader {
+    pub node: Address,
+    pub role: Role,
+}
+
+/// The two sides of a link that a fault impaired.
+#[derive(Debug)]
+pub struct Link {
+    pub senders: Vec<Address>,
+    pub receivers: Vec<Address>,
+}
+
+/// The end of a violation.
+#[derive(Debug)]
+struct Recovery {
+    property: &'static str,
+    at: Instant,
+}
+
+#[derive(Debug)]
+struct Election {
+    at: Instant,
+    leader: Address,
+    term: u64,
+}
+
+/// A call from one service to another.
+#[derive(Debug)]
+struct ServiceCall {
+    callee: Address,
+    sent_at: Instant,
 }
 
 /// The measurements of a run.
 #[derive(Debug, Default)]
-pub struct Measured {
+pub struct Measurements {
     /// Requests in the order in which they ended.
     pub requests: Vec<Request>,
     /// Requests still in flight at the end.
@@ -65,208 +133,255 @@ pub struct Measured {
     pub faults: BTreeMap<FaultId, ActivePeriod>,
     pub slo: Span,
     pub end: Instant,
-    /// The request attempts that got no response or a late one, each with its end time and its
-    /// caller.
-    pub bad_attempts: Vec<(Instant, Address, Sample)>,
+    /// The request attempts that got no response or a late one.
+    pub bad_attempts: Vec<Sample>,
+    /// Whether any node reported a consensus decision.
     pub has_decision: bool,
     pub has_crash: bool,
-    reads: Option<ReadChecker>,
-    /// Each time that a violation ended, with the name of its property.
-    recoveries: Vec<(&'static str, Instant)>,
+    read_checker: Option<ReadChecker>,
+    recoveries: Vec<Recovery>,
     /// The acknowledged writes lost in each failover, keyed by the failover's event. Findings name
     /// only a few of these writes.
-    lost_in_failover: BTreeMap<EventId, BTreeSet<(Address, u32)>>,
-    /// The elections in which the new leader's log lacked acknowledged writes. Each value is the
-    /// election's time, the new leader and its term.
-    lossy_elections: BTreeMap<EventId, (Instant, Address, u64)>,
+    lost_in_failover: BTreeMap<EventId, BTreeSet<RequestId>>,
+    /// The elections in which the new leader's log lacked acknowledged writes.
+    lossy_elections: BTreeMap<EventId, Election>,
     /// The writes in the last leader's log, used to detect lost writes that were later restored.
     /// Empty unless some leader was elected without all acknowledged writes.
-    pub final_log_writes: BTreeSet<(Address, u32)>,
+    pub final_log_writes: BTreeSet<RequestId>,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
-    /// The senders and the receivers on the first link that each fault impaired.
-    pub links: SmallMap<FaultId, [Vec<Address>; 2]>,
+    /// The first link that each fault impaired.
+    pub links: SmallMap<FaultId, Link>,
+    /// The nodes that lead at the current point of the replay.
     leaders: SmallMap<Address, Role>,
-    /// The callee and send time of each call between services, keyed by the event that caused the
-    /// call.
-    calls: BTreeMap<EventId, (Address, Instant)>,
+    /// The calls between services, keyed by the event that caused the call.
+    service_calls: BTreeMap<EventId, ServiceCall>,
     history: History,
 }
 
-impl Measured {
+impl Measurements {
     /// Measures the run of a session by replaying it.
-    pub fn of_session(session: &Session) -> Measured {
-        let (scenario, journal) = (session.scenario(), session.journal().to_vec());
+    pub fn of_session(session: &Session) -> Measurements {
+        let scenario = session.scenario();
         // A service graph needs the full trace, since only that includes the calls between
         // services.
-        let keep = if scenario.services().is_some() {
+        let trace_level = if scenario.services().is_some() {
             TraceLevel::Everything
         } else {
             TraceLevel::Milestones
         };
-        let start = Trial::with(scenario, session.seed(), journal, keep);
-        let mut run = Measured::of_trial(scenario, start.clone(), session.clock());
-        run.count_election_losses(start);
+        let start = Trial::with(scenario, session.seed(), session.journal().to_vec(), trace_level);
+
+        let mut run = Measurements::of_trial(scenario, start.clone(), session.clock());
+        run.record_election_losses(start);
         run
     }
 
-    fn of_trial(scenario: &Scenario, mut trial: Trial, end: Instant) -> Measured {
-        let (contract, reads) = (Contract::of(scenario), ReadChecker::new(scenario));
-        let mut run = Measured { slo: scenario.bounds.on_time, end, reads, ..Measured::default() };
+    /// Runs `trial` until `end`, and collects everything except the losses in elections.
+    fn of_trial(scenario: &Scenario, mut trial: Trial, end: Instant) -> Measurements {
+        let contract = Contract::of(scenario);
+        let mut run = Measurements {
+            slo: scenario.bounds.on_time,
+            end,
+            read_checker: ReadChecker::new(scenario),
+            ..Measurements::default()
+        };
+
         trial.run(end, |record, signals| {
-            run.observe_call(record);
-            run.observe(record, contract);
-            signals.iter().for_each(|signal| run.observe_signal(record, signal));
+            run.observe_service_call(record);
+            run.observe_request(record, contract);
+            run.observe_event(record);
+            for signal in signals {
+                run.observe_signal(record, signal);
+            }
             ControlFlow::Continue(())
         });
+
         run.in_flight = run.history.open().copied().collect();
         run.verdicts = trial.oracles().verdicts(end);
+        // An oracle retracts findings that proved premature, as when a metastable failure turns out
+        // to be a slow recovery.
         let retracted = trial.oracles().retracted();
         run.violations.retain(|finding| !retracted.contains(&finding.property));
-        // Some violations arise only because time passes, so no event reports them during the run.
-        // Add those from the final verdicts.
-        for first in run.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {
-            let is_known = run.violations.iter().any(|known| known.property == first.property);
-            // A service graph's table already counts its overdue requests.
-            if first.grade != Severity::Deviation
-                && !is_known
-                && !crate::lab::assessment::properties::is_rate(first)
-            {
-                run.violations.push(first.clone());
-            }
-        }
+        run.add_violations_from_verdicts();
         run
     }
 
-    fn observe(&mut self, record: &Record, contract: Contract) {
-        self.reads.iter_mut().for_each(|reads| reads.observe(record));
-        self.history.observe(record);
-        if let Some(operation) = self.history.just_completed() {
-            let status = contract.status_of(operation, record.at);
-            let read = self.reads.as_ref().and_then(|reads| reads.judge(operation));
-            self.requests.push(Request { operation: *operation, ended: record.at, status, read });
-        }
-        match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Role { role, .. }), Some(node)) if role.leads() => {
-                self.leaders.insert(node, *role);
+    /// Adds the violations that arise only because time passes. No event reports them during the
+    /// run, so they appear only in the final verdicts.
+    fn add_violations_from_verdicts(&mut self) {
+        for first in self.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {
+            let is_known = self.violations.iter().any(|known| known.property == first.property);
+            // Leave out properties about a rate, such as the success rate, because a service
+            // graph's table of service levels already counts its overdue requests.
+            if first.grade != Severity::Deviation && !is_known && !is_rate(first) {
+                self.violations.push(first.clone());
             }
-            (EventKind::Noted(ProtocolEvent::Role { .. }) | EventKind::Booted, Some(node)) => {
-                self.leaders.remove(&node);
-            }
-            (EventKind::Noted(ProtocolEvent::Decided { .. }), _) => self.has_decision = true,
-            (EventKind::Life(ProcessState::Down), _) => self.has_crash = true,
-            (EventKind::Client(ClientReport::Saw(sample)), Some(who))
-                if observed_health::is_bad(sample, self.slo) =>
-            {
-                self.bad_attempts.push((record.at, who, *sample));
-            }
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
-                let mut affected = primitive.held().into_iter().flatten();
-                let leader = affected.find_map(|node| Some((*node, *self.leaders.get(node)?)));
-                let activity = ActivePeriod { began: record.at, ended: None, leader };
-                self.faults.entry(*fault).or_insert(activity);
-                self.targets
-                    .entry(*fault)
-                    .or_default()
-                    .extend(primitive.held().unwrap_or_default());
-                if let (from, Some(to)) = primitive.groups() {
-                    let sides = || [from, to].map(|side| side.members().to_vec());
-                    self.links.entry(*fault).or_insert_with(sides);
-                }
-            }
-            (EventKind::Healed(fault), _) => {
-                if let Some(activity) = self.faults.get_mut(fault) {
-                    activity.ended = Some(record.at);
-                }
-            }
-            _ => {}
         }
     }
 
     /// Records the calls between services that time out. Unlike clients, services do not report
     /// their attempts, so timeouts are inferred from message sends and timer events.
-    fn observe_call(&mut self, record: &Record) {
-        let Some(caller) = record.who.filter(|who| who.is_node()) else { return };
+    fn observe_service_call(&mut self, record: &Record) {
+        if !record.who.is_some_and(Address::is_node) {
+            return;
+        }
+        // A call's request and its timeout timer have the same causing event, which pairs them.
         let Some(cause) = record.because.first().map(|cause| cause.id()) else { return };
+
         match &record.what {
             EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
-                self.calls.insert(cause, (*to, record.at));
+                self.service_calls.insert(cause, ServiceCall { callee: *to, sent_at: record.at });
             }
             EventKind::Fired { timer } if TimerPurpose::of(timer) == Some(TimerPurpose::Call) => {
-                let Some((node, sent)) = self.calls.remove(&cause) else { return };
-                let sample = Sample { node, took: record.at.since(sent), answered: false };
-                self.bad_attempts.push((record.at, caller, sample));
+                let Some(call) = self.service_calls.remove(&cause) else { return };
+                let took = record.at.since(call.sent_at);
+                self.bad_attempts.push(Sample { node: call.callee, took, answered: false });
             }
             _ => {}
         }
     }
 
+    /// Records the client request that ends with `record`, if any.
+    fn observe_request(&mut self, record: &Record, contract: Contract) {
+        if let Some(checker) = &mut self.read_checker {
+            checker.observe(record);
+        }
+        self.history.observe(record);
+
+        if let Some(operation) = self.history.just_completed() {
+            self.requests.push(Request {
+                operation: *operation,
+                ended: record.at,
+                status: contract.status_of(operation, record.at),
+                bad_read: self.read_checker.as_ref().and_then(|checker| checker.judge(operation)),
+            });
+        }
+    }
+
+    /// Tracks leaders, decisions, crashes, bad client attempts and faults.
+    fn observe_event(&mut self, record: &Record) {
+        match (&record.what, record.who) {
+            (EventKind::Noted(ProtocolEvent::Role { role, .. }), Some(node)) if role.leads() => {
+                self.leaders.insert(node, *role);
+            }
+            // A node stops leading if it takes any other role or restarts.
+            (EventKind::Noted(ProtocolEvent::Role { .. }) | EventKind::Booted, Some(node)) => {
+                self.leaders.remove(&node);
+            }
+            (EventKind::Noted(ProtocolEvent::Decided { .. }), _) => self.has_decision = true,
+            (EventKind::Life(ProcessState::Down), _) => self.has_crash = true,
+            // A client reports the result of one attempt at a request.
+            (EventKind::Client(ClientReport::Saw(attempt)), Some(_))
+                if observed_health::is_bad(attempt, self.slo) =>
+            {
+                self.bad_attempts.push(*attempt);
+            }
+            (EventKind::Pulled { fault, lever: primitive }, _) => {
+                self.observe_fault(*fault, primitive, record.at);
+            }
+            (EventKind::Healed(fault), _) => {
+                if let Some(period) = self.faults.get_mut(fault) {
+                    period.ended = Some(record.at);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Records that the simulator applied `primitive`, which is one of the effects of `fault`.
+    fn observe_fault(&mut self, fault: FaultId, primitive: &FaultPrimitive, at: Instant) {
+        // `held` returns the nodes that the primitive targets.
+        let targets = primitive.held().unwrap_or_default();
+        self.targets.entry(fault).or_default().extend(targets);
+
+        let leader = targets.iter().find_map(|&node| {
+            let role = *self.leaders.get(&node)?;
+            Some(Leader { node, role })
+        });
+        self.faults.entry(fault).or_insert(ActivePeriod { began: at, ended: None, leader });
+
+        // Only a primitive that acts on a link has a second group of nodes.
+        if let (senders, Some(receivers)) = primitive.groups() {
+            self.links.entry(fault).or_insert_with(|| Link {
+                senders: senders.members().to_vec(),
+                receivers: receivers.members().to_vec(),
+            });
+        }
+    }
+
+    /// Records that an oracle raised or cleared a finding. Tolerated errors are ignored.
     fn observe_signal(&mut self, record: &Record, signal: &Signal) {
         match signal {
             Signal::Raised(finding) if finding.grade == Severity::Deviation => {}
-            Signal::Raised(finding) => {
-                if finding.property == no_lost_write::KIND.property {
-                    self.count_failover_loss(record);
-                }
-                if let (EventKind::Noted(ProtocolEvent::Role { epoch, .. }), Some(who)) =
-                    (&record.what, record.who)
-                    && finding.property == durable::KIND.property
-                {
-                    self.lossy_elections.insert(record.id, (record.at, who, *epoch));
-                }
-                self.violations.push(finding.clone());
+            Signal::Raised(finding) => self.observe_violation(record, finding),
+            Signal::Cleared { property, at, .. } => {
+                self.recoveries.push(Recovery { property, at: *at });
             }
-            Signal::Cleared { property, at, .. } => self.recoveries.push((property, *at)),
         }
+    }
+
+    /// Records a violation. If it reports a lost write, also records the failover's losses, or
+    /// notes the election for `record_election_losses`.
+    fn observe_violation(&mut self, record: &Record, finding: &Finding) {
+        if finding.property == no_lost_write::KIND.property {
+            self.record_failover_losses(record);
+        }
+        if finding.property == durable::KIND.property
+            && let EventKind::Noted(ProtocolEvent::Role { epoch: term, .. }) = record.what
+            && let Some(leader) = record.who
+        {
+            self.lossy_elections.insert(record.id, Election { at: record.at, leader, term });
+        }
+        self.violations.push(finding.clone());
     }
 
     /// Records the acknowledged writes that a failover lost. A write is lost if it is newer than
-    /// the value that the new primary holds for the same key.
-    fn count_failover_loss(&mut self, record: &Record) {
-        let EventKind::Noted(ProtocolEvent::Found(copies)) = &record.what else { return };
-        let acknowledged = self.requests.iter().filter(|r| r.success().is_some());
-        let writes: BTreeMap<(u64, u64), &Request> =
-            acknowledged.filter_map(|request| Some((request.written()?, request))).collect();
-        let held: BTreeMap<u64, u64> = copies.iter().map(|copy| (copy.key, copy.value)).collect();
-        let is_lost = |key: u64, write: &Request| match held.get(&key) {
-            Some(value) => writes
-                .get(&(key, *value))
-                .is_some_and(|kept| write.operation.called_at > kept.ended),
-            None => true,
-        };
-        let lost = writes.iter().filter(|((key, _), write)| is_lost(*key, write));
-        let lost = lost.map(|(_, write)| write.operation.call).collect();
+    /// the value that the new primary holds for the same key, or if it holds none.
+    fn record_failover_losses(&mut self, record: &Record) {
+        // `Found` is the event in which a new primary reports the values that it holds.
+        let EventKind::Noted(ProtocolEvent::Found(stored)) = &record.what else { return };
+        let primary_values: BTreeMap<u64, u64> =
+            stored.iter().map(|version| (version.key, version.value)).collect();
+        let writes_by_key_and_value: BTreeMap<(u64, u64), &Request> = self
+            .requests
+            .iter()
+            .filter(|request| request.is_success())
+            .filter_map(|request| Some((request.written()?, request)))
+            .collect();
+
+        let mut lost = BTreeSet::new();
+        for (&(key, _), write) in &writes_by_key_and_value {
+            // Every write has a unique value, so the primary's value identifies the write that
+            // survived. A write is newer if it began after that one had ended.
+            let is_lost = match primary_values.get(&key) {
+                Some(&value) => writes_by_key_and_value
+                    .get(&(key, value))
+                    .is_some_and(|surviving| write.operation.called_at > surviving.ended),
+                None => true,
+            };
+            if is_lost {
+                lost.insert(write.operation.call);
+            }
+        }
         self.lost_in_failover.insert(record.id, lost);
     }
 
-    /// Finds the acknowledged writes that are missing from the log of each newly elected leader.
-    fn count_election_losses(&mut self, mut trial: Trial) {
-        for (event, (at, leader, term)) in &self.lossy_elections {
-            trial.run(*at, |_, _| ControlFlow::Continue(()));
-            let truth = trial.oracles().truth();
-            let (Some(member), log_tracker) = (truth.member(*leader), truth.logs()) else {
-                continue;
-            };
-            let last = log_tracker.acknowledged().min(log_tracker.decided_up_to(*term));
-            let committed = (1..=last).filter_map(|index| Some((index, log_tracker.get(index)?)));
-            let missing = committed.filter(|(index, decision)| {
-                decision.acknowledged.is_some()
-                    && member.log.get(*index).is_none_or(|entry| entry.slot != decision.entry)
-            });
-            let lost = missing.filter_map(|(_, decision)| CallId::of_key(decision.entry.value));
-            self.lost_in_failover.insert(*event, lost.collect());
+    /// Replays `trial` from its start, to find the writes that each lossy election lost.
+    fn record_election_losses(&mut self, mut trial: Trial) {
+        if self.lossy_elections.is_empty() {
+            return;
         }
-        // If a leader was elected without some acknowledged writes, record the writes in the final
-        // leader's log. Any missing write that reappears there was not lost permanently.
-        if !self.lossy_elections.is_empty() {
-            trial.run(self.end, |_, _| ControlFlow::Continue(()));
-            let truth = trial.oracles().truth();
-            let log = truth.last_led().and_then(|(_, led)| Some(&truth.member(led.by)?.log));
-            let entries =
-                log.into_iter().flat_map(|log| (1..=log.len()).filter_map(|it| log.get(it)));
-            self.final_log_writes =
-                entries.filter_map(|entry| CallId::of_key(entry.slot.value)).collect();
+        for (event, election) in &self.lossy_elections {
+            trial.run(election.at, |_, _| ControlFlow::Continue(()));
+            if let Some(lost) = writes_missing_from_new_leader(&trial, election) {
+                self.lost_in_failover.insert(*event, lost);
+            }
         }
+
+        // A missing write that reappears in the final leader's log was not lost permanently.
+        trial.run(self.end, |_, _| ControlFlow::Continue(()));
+        self.final_log_writes = writes_of_last_leader(&trial).unwrap_or_default();
     }
 
     /// Returns whether the write that a finding reports as lost is in the last leader's log.
@@ -277,21 +392,24 @@ impl Measured {
     }
 
     /// Lists the writes lost in the failover that a finding reports.
-    pub fn lost_writes(&self, finding: &Finding) -> impl Iterator<Item = (Address, u32)> {
+    pub fn lost_writes(&self, finding: &Finding) -> impl Iterator<Item = RequestId> {
         self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
     }
 
     /// Returns whether the property of `finding` was reported as violated while the run was in
     /// progress. If not, the violation appears only in the final verdict.
     pub fn was_reported_live(&self, finding: &Finding) -> bool {
-        self.verdicts.iter().any(|it| it.property == finding.property && it.count > 0)
+        self.verdicts
+            .iter()
+            .any(|verdict| verdict.property == finding.property && verdict.count > 0)
     }
 
     /// Returns when a violation ended, if it did.
     pub fn recovered_at(&self, finding: &Finding) -> Option<Instant> {
-        let mut recoveries = self.recoveries.iter();
-        let found = recoveries.find(|(name, at)| *name == finding.property && *at >= finding.at);
-        found.map(|(_, at)| *at)
+        self.recoveries
+            .iter()
+            .find(|recovery| recovery.property == finding.property && recovery.at >= finding.at)
+            .map(|recovery| recovery.at)
     }
 
     /// Iterates over the requests that are still in flight at the end and have missed the SLO.
@@ -308,4 +426,45 @@ impl Measured {
     pub fn count(&self, condition: impl Fn(&Request) -> bool) -> u64 {
         self.requests.iter().filter(|request| condition(request)).count() as u64
     }
+
+    pub fn failed_count(&self) -> u64 {
+        self.count(|request| request.status.is_failed())
+    }
+
+    pub fn rejected_count(&self) -> u64 {
+        self.count(|request| request.status == Status::Rejected)
+    }
+}
+
+/// Returns the acknowledged writes that the log of a new leader lacks. `trial` must have stopped at
+/// the time of the election.
+fn writes_missing_from_new_leader(
+    trial: &Trial,
+    election: &Election,
+) -> Option<BTreeSet<RequestId>> {
+    let cluster = trial.oracles().truth();
+    let leader_log = &cluster.member(election.leader)?.log;
+    let decisions = cluster.logs();
+    // Check the log up to the last acknowledged write, but skip what later terms decided.
+    let last_index = decisions.acknowledged().min(decisions.decided_up_to(election.term));
+
+    let mut missing = BTreeSet::new();
+    for index in 1..=last_index {
+        let Some(decision) = decisions.get(index) else { continue };
+        let is_in_log = leader_log.get(index).is_some_and(|entry| entry.slot == decision.entry);
+        if decision.acknowledged.is_some() && !is_in_log {
+            // A log entry's value encodes the id of the request that wrote it.
+            missing.extend(CallId::of_key(decision.entry.value));
+        }
+    }
+    Some(missing)
+}
+
+/// Returns the writes in the log of the leader with the highest term, if there was a leader.
+fn writes_of_last_leader(trial: &Trial) -> Option<BTreeSet<RequestId>> {
+    let cluster = trial.oracles().truth();
+    let (_, leader) = cluster.last_led()?;
+    let log = &cluster.member(leader.by)?.log;
+    let entries = (1..=log.len()).filter_map(|index| log.get(index));
+    Some(entries.filter_map(|entry| CallId::of_key(entry.slot.value)).collect())
 }

@@ -1,11 +1,17 @@
-//! The size of a failure: how many requests, writes or violations it comprises.
+//! The *impact* of a failure: how many requests, writes or violations it comprises.
 //!
-//! Sizes are counted from the run. The number of findings is not the size, because one finding may
-//! cover a key, a failover or a window of time.
+//! An oracle (a property checker) reports a violation as a *finding*. Counting the findings would
+//! not give the impact, because one finding may cover a key, a failover or a window of time. So the
+//! impact is counted from the requests of the run.
+//!
+//! A finding's `grade` is `Failure` if clients saw it, and `Breach` if it violates an internal
+//! invariant. A finding *names* a request if that request is its `subject`. An *incident* is a
+//! group of violations with a common cause. A *sliding-window* property limits the share of bad
+//! requests among the recent ones.
 
 use std::collections::BTreeSet;
 
-use super::collect_run_data::{Measured, Request};
+use super::collect_run_data::{Measurements, Request, RequestId};
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::english;
 use crate::lab::session::read_checker::BadRead;
@@ -16,8 +22,7 @@ use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOL
 use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
 use crate::oracles::progress::consensus_progress;
 use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::collections::Sort;
-use crate::sim::{Address, Instant, Outcome};
+use crate::sim::{Instant, Outcome};
 
 /// What a failure's size is measured in, such as lost writes. Ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,13 +48,34 @@ impl ImpactUnit {
     }
 }
 
+/// A period of simulated time that includes both its ends.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    pub start: Instant,
+    pub end: Instant,
+}
+
+impl Period {
+    pub fn whole_run(run: &Measurements) -> Period {
+        Period { start: Instant::ZERO, end: run.end }
+    }
+
+    pub fn contains(self, at: Instant) -> bool {
+        self.start <= at && at <= self.end
+    }
+
+    pub fn overlaps(self, other: Period) -> bool {
+        self.start <= other.end && other.start <= self.end
+    }
+}
+
 /// All violations of one property, in a run or in one incident.
 #[derive(Clone, Debug)]
 pub struct Impact<'a> {
     pub unit: ImpactUnit,
     pub count: u64,
     /// The times of the first and the last counted request, write or violation.
-    pub period: (Instant, Instant),
+    pub period: Period,
     /// The earliest violation of the property.
     pub first: &'a Finding,
     /// How many of the counted requests timed out.
@@ -62,177 +88,265 @@ pub struct Impact<'a> {
 /// Incorrect reads after the end of `period` are not counted. For sliding-window properties such as
 /// success rate, requests are counted from the start of `period`.
 pub fn impacts<'a>(
-    run: &Measured,
+    run: &Measurements,
     findings: &[&'a Finding],
-    period: (Instant, Instant),
+    period: Period,
 ) -> Vec<Impact<'a>> {
     let properties: BTreeSet<&str> = findings.iter().map(|finding| finding.property).collect();
     let mut impacts = Vec::new();
     for property in properties {
-        let mut these = findings.to_vec();
-        these.retain(|finding| finding.property == property);
-        these.order_by_key(|finding| finding.at);
-        impacts.extend(property_impacts(run, &these, period));
+        let mut of_property = findings.to_vec();
+        of_property.retain(|finding| finding.property == property);
+        of_property.sort_by_key(|finding| finding.at);
+        impacts.extend(Violations { run, findings: &of_property, period }.impacts());
     }
+
     // Sort by kind of harm, most serious first. For the same kind, failures that clients saw come
     // before invariant violations, and a specific stall comes before a general lack of progress.
-    impacts.order_by_key(|impact| {
+    impacts.sort_by_key(|impact| {
         let first = impact.first;
         (impact.unit, first.grade == Severity::Breach, impact.is_no_progress(), first.at)
     });
     impacts
 }
 
-/// Counts the impacts of the whole run, worst first. Every failed request counts, as in the lanes.
-pub fn of_whole_run(run: &Measured) -> Vec<Impact<'_>> {
-    let mut all = impacts(run, &Vec::from_iter(&run.violations), (Instant::ZERO, run.end));
+/// Counts the impacts of the whole run, worst first. If availability was violated, every failed
+/// request counts, whether or not a finding names it.
+pub fn of_whole_run(run: &Measurements) -> Vec<Impact<'_>> {
+    let violations: Vec<&Finding> = run.violations.iter().collect();
     let failed: Vec<&Request> =
         run.requests.iter().filter(|request| request.status.is_failed()).collect();
-    for impact in &mut all {
-        if impact.first.property == available::KIND.property
-            && let Some(whole) = Impact::of_requests(impact.unit, impact.first, &failed)
-        {
-            *impact = whole;
-        }
-    }
-    all
-}
 
-fn property_impacts<'a>(
-    run: &Measured,
-    findings: &[&'a Finding],
-    (since, until): (Instant, Instant),
-) -> Vec<Impact<'a>> {
-    let (Some(&first), Some(last)) = (findings.first(), findings.last()) else { return Vec::new() };
-    let property = first.property;
-    let counted = |unit, count: usize| {
-        let period = (first.at, last.at);
-        Impact { unit, count: count as u64, period, first, timed_out: 0, rejected: 0 }
-    };
-    let of_requests = |unit, requests: Vec<&Request>| Impact::of_requests(unit, first, &requests);
-    let calls: BTreeSet<_> = findings.iter().filter_map(|finding| request_id(finding)).collect();
-    let mut impacts: Vec<Impact> = Vec::new();
-    if [linearizable::KIND.property, regular_register::KIND.property].contains(&property) {
-        for (unit, kind) in
-            [(ImpactUnit::WrongRead, BadRead::Wrong), (ImpactUnit::StaleRead, BadRead::Stale)]
+    let mut impacts = impacts(run, &violations, Period::whole_run(run));
+    for impact in &mut impacts {
+        if impact.first.property == available::KIND.property
+            && let Some(recounted) = Impact::of_requests(impact.unit, impact.first, &failed)
         {
-            let reads = run.requests.iter().filter(|request| request.read == Some(kind));
-            let reads = reads.filter(|read| (first.at..=until).contains(&read.ended));
-            impacts.extend(of_requests(unit, reads.collect()));
+            *impact = recounted;
         }
-    } else if property == integrity::KIND.property {
-        let reads = run.requests.iter().filter(|request| {
-            request.read == Some(BadRead::Wrong) && (since..=until).contains(&request.ended)
-        });
-        impacts.extend(of_requests(ImpactUnit::WrongRead, reads.collect()));
-        impacts.push(counted(ImpactUnit::SafetyViolation, findings.len()));
-    } else if let Some((unit, mut requests)) = bad_window_requests(run, findings) {
-        requests.retain(|request| request.ended >= since.min(first.at));
-        impacts.extend(of_requests(unit, requests));
-    } else if property == available::KIND.property {
-        impacts.extend(of_requests(ImpactUnit::FailedRequest, failed_requests(run, &calls, since)));
-    } else if property == latency_slo::KIND.property {
-        // A late abort is a failed request, and is not counted twice.
-        let slow = run.requests.iter().filter(|request| {
-            calls.contains(&request.operation.call) && request.status != Status::Rejected
-        });
-        impacts.push(if run.overdue().any(|request| calls.contains(&request.call)) {
-            counted(ImpactUnit::OverdueRequest, run.overdue().count())
-        } else {
-            of_requests(ImpactUnit::SlowRequest, slow.collect())
-                .unwrap_or_else(|| counted(ImpactUnit::SlowRequest, findings.len()))
-        });
-    } else if first.grade == Severity::Failure && !calls.is_empty() {
-        // The branches above handle the other client-visible failures, so findings that name a
-        // request here are lost writes. Count each write once, even if several findings name it.
-        let lost = findings.iter().flat_map(|finding| run.lost_writes(finding)).chain(calls);
-        let lost: BTreeSet<_> = lost.collect();
-        let permanently_lost =
-            Some(lost.difference(&run.final_log_writes).count()).filter(|count| *count > 0);
-        impacts.push(counted(ImpactUnit::LostWrite, permanently_lost.unwrap_or(lost.len())));
-    }
-    if impacts.is_empty() {
-        let is_safety = display_names::for_property(property).category() == Category::Safety;
-        let unit = if is_safety { ImpactUnit::SafetyViolation } else { ImpactUnit::Stall };
-        impacts.push(counted(unit, findings.len()));
     }
     impacts
 }
 
-/// Lists the failed `calls`, and the rejections around them that no oracle has reported because a
-/// write succeeded in between.
-fn failed_requests<'a>(
-    run: &'a Measured,
-    calls: &BTreeSet<(Address, u32)>,
-    since: Instant,
-) -> Vec<&'a Request> {
-    let is_own = |request: &&Request| calls.contains(&request.operation.call);
-    let ends: Vec<Instant> =
-        run.requests.iter().filter(is_own).map(|request| request.ended).collect();
-    let (Some(&first), Some(&last)) = (ends.first(), ends.last()) else { return Vec::new() };
-    let period = since.max(Instant(first.0.saturating_sub(GRACE.0)))..=last + GRACE;
-    let outages = run.violations.iter().filter(|found| found.property == available::KIND.property);
-    let reported: BTreeSet<_> = outages.filter_map(request_id).collect();
-    let is_unreported = |request: &Request| {
-        request.status.is_failed()
-            && period.contains(&request.ended)
-            && !reported.contains(&request.operation.call)
-    };
-    run.requests.iter().filter(|request| is_own(request) || is_unreported(request)).collect()
+/// The violations of one property, whose impact is to be counted.
+struct Violations<'a, 'finding> {
+    run: &'a Measurements,
+    /// In time order. Never empty.
+    findings: &'a [&'finding Finding],
+    /// The period of the incident, or the whole run.
+    period: Period,
 }
 
-fn request_id(finding: &Finding) -> Option<(Address, u32)> {
+impl<'finding> Violations<'_, 'finding> {
+    /// Counts the harm to requests or, if none is known, the violations themselves.
+    fn impacts(&self) -> Vec<Impact<'finding>> {
+        let request_impacts = self.request_impacts();
+        if !request_impacts.is_empty() {
+            return request_impacts;
+        }
+        let category = display_names::for_property(self.first().property).category();
+        let is_safety = category == Category::Safety;
+        let unit = if is_safety { ImpactUnit::SafetyViolation } else { ImpactUnit::Stall };
+        vec![self.impact(unit, self.findings.len())]
+    }
+
+    /// Counts the requests that the violations harmed. Which requests count depends on the
+    /// property. Returns no impact if the property is not about requests, or if none was harmed.
+    fn request_impacts(&self) -> Vec<Impact<'finding>> {
+        let first = self.first();
+        let property = first.property;
+        let named: BTreeSet<RequestId> =
+            self.findings.iter().filter_map(|finding| request_id(finding)).collect();
+
+        let mut impacts = Vec::new();
+        // A consistency model is violated by wrong or stale reads. Integrity is violated by a value
+        // that no client wrote, even if nobody reads it, so its violations count as well.
+        if property == linearizable::KIND.property || property == regular_register::KIND.property {
+            let since_first = Period { start: first.at, end: self.period.end };
+            impacts.extend(self.bad_reads(BadRead::Wrong, ImpactUnit::WrongRead, since_first));
+            impacts.extend(self.bad_reads(BadRead::Stale, ImpactUnit::StaleRead, since_first));
+        } else if property == integrity::KIND.property {
+            impacts.extend(self.bad_reads(BadRead::Wrong, ImpactUnit::WrongRead, self.period));
+            impacts.push(self.impact(ImpactUnit::SafetyViolation, self.findings.len()));
+        } else if let Some(unit) = sliding_window_unit(property) {
+            impacts.extend(self.bad_window_requests(unit));
+        } else if property == available::KIND.property {
+            impacts.extend(self.failed_requests(&named));
+        } else if property == latency_slo::KIND.property {
+            impacts.push(self.late_requests(&named));
+        } else if first.grade == Severity::Failure && !named.is_empty() {
+            // The branches above handle the other client-visible failures, so findings that name a
+            // request here are lost writes.
+            impacts.push(self.lost_writes(named));
+        }
+        impacts
+    }
+
+    fn bad_reads(
+        &self,
+        kind: BadRead,
+        unit: ImpactUnit,
+        period: Period,
+    ) -> Option<Impact<'finding>> {
+        self.count_requests(unit, &|read| {
+            read.bad_read == Some(kind) && period.contains(read.ended)
+        })
+    }
+
+    /// Counts the bad requests (failed, partial, stale or slow) behind the violations of a
+    /// sliding-window property such as success rate.
+    fn bad_window_requests(&self, unit: ImpactUnit) -> Option<Impact<'finding>> {
+        let period = self.period_between_recoveries();
+        let first_fault = self.run.faults.values().map(|fault| fault.began).min();
+        self.count_requests(unit, &|request| {
+            let is_bad = match unit {
+                ImpactUnit::FailedRequest => request.outcome().is_none(),
+                ImpactUnit::PartialResponse => request.is_partial(),
+                ImpactUnit::StaleResponse => request.outcome() == Some(Outcome::OLD),
+                // The remaining unit is `SlowRequest`. Requests that ended before the first fault
+                // do not count.
+                _ => {
+                    request.is_slow(self.run.slo)
+                        && first_fault.is_none_or(|began| request.ended >= began)
+                }
+            };
+            is_bad && period.contains(request.ended)
+        })
+    }
+
+    /// Returns the period from the property's last recovery before these violations, but not before
+    /// the incident, to its recovery after them.
+    ///
+    /// One sliding window would not be enough: at low request rates, the bad requests behind a
+    /// violation can span several windows.
+    fn period_between_recoveries(&self) -> Period {
+        let first = self.first();
+        let previous_recovery = self
+            .run
+            .violations
+            .iter()
+            .filter(|finding| finding.property == first.property && finding.at < first.at)
+            .filter_map(|finding| self.run.recovered_at(finding))
+            .filter(|at| *at <= first.at)
+            .max();
+        // A period includes its start, so begin one microsecond after the recovery.
+        let after_recovery = previous_recovery.map_or(Instant::ZERO, |at| Instant(at.0 + 1));
+        let incident_start = self.period.start.min(first.at);
+        Period {
+            start: after_recovery.max(incident_start),
+            end: self.run.recovered_at(self.last()).unwrap_or(self.run.end),
+        }
+    }
+
+    /// Counts the failed requests that the findings name, and the unreported failures from `GRACE`
+    /// before the first to `GRACE` after the last. A rejection goes unreported if a write succeeded
+    /// between it and the other failures.
+    fn failed_requests(&self, named: &BTreeSet<RequestId>) -> Option<Impact<'finding>> {
+        let is_named = |request: &Request| named.contains(&request.operation.call);
+        let first = self.run.requests.iter().find(|request| is_named(request))?;
+        let last = self.run.requests.iter().rfind(|request| is_named(request))?;
+        let shortly_before = Instant(first.ended.0.saturating_sub(GRACE.0));
+        let outage =
+            Period { start: self.period.start.max(shortly_before), end: last.ended + GRACE };
+
+        // A failure that another incident's finding names is counted in that incident.
+        let reported: BTreeSet<RequestId> = self
+            .run
+            .violations
+            .iter()
+            .filter(|finding| finding.property == available::KIND.property)
+            .filter_map(request_id)
+            .collect();
+        self.count_requests(ImpactUnit::FailedRequest, &|request| {
+            let is_unreported_failure = request.status.is_failed()
+                && outage.contains(request.ended)
+                && !reported.contains(&request.operation.call);
+            is_named(request) || is_unreported_failure
+        })
+    }
+
+    /// Counts the overdue requests if the findings name one, and otherwise the slow requests.
+    fn late_requests(&self, named: &BTreeSet<RequestId>) -> Impact<'finding> {
+        if self.run.overdue().any(|request| named.contains(&request.call)) {
+            return self.impact(ImpactUnit::OverdueRequest, self.run.overdue().count());
+        }
+        // A late abort is a failed request, and is not counted twice.
+        let slow = self.count_requests(ImpactUnit::SlowRequest, &|request| {
+            named.contains(&request.operation.call) && request.status != Status::Rejected
+        });
+        slow.unwrap_or_else(|| self.impact(ImpactUnit::SlowRequest, self.findings.len()))
+    }
+
+    /// Counts the writes that were lost permanently or, if all reappeared, all that were lost. Each
+    /// write counts once, even if several findings name it.
+    fn lost_writes(&self, named: BTreeSet<RequestId>) -> Impact<'finding> {
+        let mut lost = named;
+        for finding in self.findings {
+            lost.extend(self.run.lost_writes(finding));
+        }
+        let permanently_lost = lost.difference(&self.run.final_log_writes).count();
+        let count = if permanently_lost > 0 { permanently_lost } else { lost.len() };
+        self.impact(ImpactUnit::LostWrite, count)
+    }
+
+    /// Returns the impact that consists of the matching requests, or `None` if none match.
+    fn count_requests(
+        &self,
+        unit: ImpactUnit,
+        is_match: &dyn Fn(&Request) -> bool,
+    ) -> Option<Impact<'finding>> {
+        let requests: Vec<&Request> =
+            self.run.requests.iter().filter(|request| is_match(request)).collect();
+        Impact::of_requests(unit, self.first(), &requests)
+    }
+
+    /// Returns an impact of the given size that lasts from the first finding to the last.
+    fn impact(&self, unit: ImpactUnit, count: usize) -> Impact<'finding> {
+        let first = self.first();
+        let period = Period { start: first.at, end: self.last().at };
+        Impact { unit, count: count as u64, period, first, timed_out: 0, rejected: 0 }
+    }
+
+    fn first(&self) -> &'finding Finding {
+        self.findings[0]
+    }
+
+    fn last(&self) -> &'finding Finding {
+        self.findings[self.findings.len() - 1]
+    }
+}
+
+/// Returns what a sliding-window property counts, or `None` for any other property.
+fn sliding_window_unit(property: &str) -> Option<ImpactUnit> {
+    let units = [
+        (SERVED.property, ImpactUnit::FailedRequest),
+        (WHOLE.property, ImpactUnit::PartialResponse),
+        (SLOWDOWN_KIND.property, ImpactUnit::SlowRequest),
+        (FRESH.property, ImpactUnit::StaleResponse),
+    ];
+    units.into_iter().find(|(name, _)| *name == property).map(|(_, unit)| unit)
+}
+
+fn request_id(finding: &Finding) -> Option<RequestId> {
     match finding.subject {
         Subject::Call(client, serial) => Some((client, serial)),
         _ => None,
     }
 }
 
-/// Returns the bad requests (failed, partial, slow or stale) behind findings of a sliding-window
-/// property such as success rate. Returns `None` for other properties.
-fn bad_window_requests<'a>(
-    run: &'a Measured,
-    findings: &[&Finding],
-) -> Option<(ImpactUnit, Vec<&'a Request>)> {
-    let kinds = [
-        (SERVED.property, ImpactUnit::FailedRequest, None),
-        (WHOLE.property, ImpactUnit::PartialResponse, Some(Outcome::IN_PART)),
-        (SLOWDOWN_KIND.property, ImpactUnit::SlowRequest, None),
-        (FRESH.property, ImpactUnit::StaleResponse, Some(Outcome::OLD)),
-    ];
-    let property = findings.first()?.property;
-    let is_slowdown = property == SLOWDOWN_KIND.property;
-    let (_, unit, bad) = kinds.into_iter().find(|(name, ..)| *name == property)?;
-    // Count the bad requests since this property last recovered, or since the run began. One
-    // sliding window is not enough: at low request rates, the bad requests behind a violation can
-    // span several windows.
-    let (first, last) = (findings.first()?, findings.last()?);
-    let earlier = run.violations.iter().filter(|it| it.property == property && it.at < first.at);
-    let begin = earlier.filter_map(|it| run.recovered_at(it)).filter(|at| *at <= first.at).max();
-    let period = begin.map_or(Instant::ZERO, |at| Instant(at.0 + 1))
-        ..=run.recovered_at(last).unwrap_or(run.end);
-    let first_fault = run.faults.values().map(|activity| activity.began).min();
-    let requests = run.requests.iter().filter(|request| {
-        let is_bad = match request.success() {
-            Some(latency) if is_slowdown => latency > run.slo && Some(request.ended) >= first_fault,
-            _ => !is_slowdown && request.operation.returned.map(|(_, outcome)| outcome) == bad,
-        };
-        is_bad && period.contains(&request.ended)
-    });
-    Some((unit, requests.collect()))
-}
-
 impl<'a> Impact<'a> {
+    /// Builds an impact from `requests`, in the order in which they ended. `None` if there are
+    /// none.
     fn of_requests(unit: ImpactUnit, first: &'a Finding, requests: &[&Request]) -> Option<Self> {
-        let with =
+        let count_with =
             |status| requests.iter().filter(|request| request.status == status).count() as u64;
         Some(Impact {
             unit,
             count: requests.len() as u64,
-            period: (requests.first()?.ended, requests.last()?.ended),
+            period: Period { start: requests.first()?.ended, end: requests.last()?.ended },
             first,
-            timed_out: with(Status::TimedOut),
-            rejected: with(Status::Rejected),
+            timed_out: count_with(Status::TimedOut),
+            rejected: count_with(Status::Rejected),
         })
     }
 
@@ -251,8 +365,10 @@ impl<'a> Impact<'a> {
             return FailureClass::Value.title().to_owned();
         }
         let names = self.names();
-        let unobserved = || format!("{} violation", names.category().title());
-        names.class.map_or_else(unobserved, |class| FailureClass::title(class).to_owned())
+        match names.class {
+            Some(class) => class.title().to_owned(),
+            None => format!("{} violation", names.category().title()),
+        }
     }
 
     /// Returns the singular noun for what this impact counts, such as `lost write`. Returns `None`
@@ -275,6 +391,7 @@ impl<'a> Impact<'a> {
     pub fn title(&self) -> String {
         match self.noun() {
             Some(noun) => english::noun(self.count, noun),
+            // Clients saw a safety violation, but no single read or write was counted as bad.
             None if self.first.grade == Severity::Failure && self.unit.is_safety() => {
                 "inconsistent reads".to_owned()
             }
@@ -286,12 +403,7 @@ impl<'a> Impact<'a> {
     /// `total`, writes `3 of 50 requests failed`.
     pub fn sentence(&self, total: Option<u64>) -> String {
         let were = english::agree(self.count, "was", "were");
-        let share = |noun: &str| match total {
-            Some(total) => {
-                format!("{} of {}", english::thousands(self.count), english::count(total, noun))
-            }
-            None => english::count(self.count, noun),
-        };
+        let share = |noun| self.share(noun, total);
         match self.unit {
             ImpactUnit::LostWrite => {
                 format!("{} {were} lost", english::count(self.count, "acknowledged write"))
@@ -303,23 +415,30 @@ impl<'a> Impact<'a> {
                 format!("{} returned a stale value", english::count(self.count, "read"))
             }
             ImpactUnit::StaleResponse => format!("{} {were} stale", share("response")),
-            ImpactUnit::FailedRequest => match self.timed_out {
-                _ if self.rejected == self.count => {
-                    format!("{} {were} rejected or aborted", share("request"))
-                }
-                0 => format!("{} failed", share("request")),
-                all if all == self.count => format!("{} timed out", share("request")),
-                _ => format!("{} failed or timed out", share("request")),
-            },
+            ImpactUnit::FailedRequest if self.rejected == self.count => {
+                format!("{} {were} rejected or aborted", share("request"))
+            }
+            ImpactUnit::FailedRequest if self.timed_out == 0 => {
+                format!("{} failed", share("request"))
+            }
+            ImpactUnit::FailedRequest if self.timed_out == self.count => {
+                format!("{} timed out", share("request"))
+            }
+            ImpactUnit::FailedRequest => format!("{} failed or timed out", share("request")),
             ImpactUnit::PartialResponse => format!("{} {were} incomplete", share("response")),
             ImpactUnit::SlowRequest => format!("{} {were} slow", share("request")),
             ImpactUnit::OverdueRequest => format!("{} {were} overdue at the end", share("request")),
             ImpactUnit::SafetyViolation | ImpactUnit::Stall => english::capitalised(&self.title()),
         }
     }
-}
 
-/// Counts the requests that failed.
-pub fn count_unsuccessful(run: &Measured) -> u64 {
-    run.count(|request| request.status.is_failed())
+    /// Formats the count with a noun: `3 requests`, or with a total `3 of 50 requests`.
+    fn share(&self, noun: &str, total: Option<u64>) -> String {
+        match total {
+            Some(total) => {
+                format!("{} of {}", english::thousands(self.count), english::count(total, noun))
+            }
+            None => english::count(self.count, noun),
+        }
+    }
 }

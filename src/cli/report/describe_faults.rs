@@ -1,8 +1,17 @@
 //! Descriptions of the injected faults: class, variant and affected nodes.
+//!
+//! Each fault can be described at three lengths:
+//!
+//! - `short_name` is for the report's first line: `crash-stop of the leader n1`.
+//! - `heading` adds the fault's id and variant: `F1 timing (GC pause) on db`.
+//! - `description` adds its end and parameters, for its first mention in a timeline.
+//!
+//! A *scripted* fault is one line of a scenario's script. It is described by its effect, such as
+//! `Accept from n1 to n3 was lost`.
 
 use std::fmt::Write;
 
-use super::collect_run_data::{ActivePeriod, Measured};
+use super::collect_run_data::{ActivePeriod, Leader, Measurements};
 use crate::english;
 use crate::faults;
 use crate::faults::classes::configuration::CONFIGURATION;
@@ -16,7 +25,7 @@ use crate::sim::{Address, CrashDurability, FaultId, Instant};
 const LISTED_MAX: usize = 3;
 
 /// An injected fault, with the period in which it was active and the nodes that it affected.
-pub struct Injected<'a> {
+pub struct InjectedFault<'a> {
     session: &'a Session,
     pub fault: Fault,
     /// When the fault was in effect, or `None` if it never took effect.
@@ -24,33 +33,16 @@ pub struct Injected<'a> {
     nodes: Vec<Address>,
 }
 
-fn affected_nodes(session: &Session, run: &Measured, fault: &Fault) -> Vec<Address> {
-    let mut nodes = match (fault.spec.inner(), run.links.get(&fault.id)) {
-        // Name the side that is cut off, even if it is the larger one.
-        (FaultSpec::Partition { kind: Cut::CannotReceive, .. }, Some([_, side]))
-        | (FaultSpec::Partition { .. } | FaultSpec::Correlated { .. }, Some([side, _])) => {
-            side.clone()
-        }
-        // A bad configuration rolls out node by node, so list every node that it has reached.
-        _ if faults::class(&fault.spec).name == CONFIGURATION.name => {
-            run.targets.get(&fault.id).into_iter().flatten().copied().collect()
-        }
-        _ => session.targets_of(fault.id).unwrap_or_default().to_vec(),
-    };
-    nodes.sort_unstable();
-    nodes
-}
-
-impl<'a> Injected<'a> {
+impl<'a> InjectedFault<'a> {
     /// Lists the faults injected so far.
-    pub fn all(session: &'a Session, run: &Measured) -> Vec<Injected<'a>> {
-        let injected = |(fault, _): (Fault, _)| Injected {
-            session,
-            activity: run.faults.get(&fault.id).copied(),
-            nodes: affected_nodes(session, run, &fault),
-            fault,
-        };
-        session.faults().into_iter().map(injected).collect()
+    pub fn all(session: &'a Session, run: &Measurements) -> Vec<InjectedFault<'a>> {
+        let mut faults = Vec::new();
+        for (fault, _) in session.faults() {
+            let activity = run.faults.get(&fault.id).copied();
+            let nodes = affected_nodes(session, run, &fault);
+            faults.push(InjectedFault { session, fault, activity, nodes });
+        }
+        faults
     }
 
     pub fn id(&self) -> FaultId {
@@ -67,91 +59,132 @@ impl<'a> Injected<'a> {
         self.session.activation_of(self.id()).is_some()
     }
 
+    /// Returns the title of the fault's failure class, such as `timing`.
     pub fn class(&self) -> &'static str {
         faults::class(&self.fault.spec).title()
     }
 
-    /// Formats the fault's failure class and variant: `timing (GC pause)`.
-    fn kind(&self) -> String {
-        match (self.class(), self.fault.spec.title()) {
-            (class, variant) if variant.split(' ').any(|word| word == class) => variant.to_owned(),
-            (class, variant) => format!("{class} ({variant})"),
-        }
-    }
-
-    fn nodes(&self) -> &[Address] {
-        &self.nodes
-    }
-
-    /// Names the affected leader by its role in the protocol: `the coordinator n1`.
-    fn leader(&self) -> Option<String> {
-        let (node, role) = self.activity?.leader.filter(|it| self.nodes.contains(&it.0))?;
-        let role = self.session.scenario().protocol.entry().words.role(role);
-        Some(format!("the {role} {node}"))
-    }
-
-    /// Names the affected nodes, or their service if all its instances are affected.
-    fn target(&self) -> Option<String> {
-        let (nodes, names) = (self.nodes(), Names::of(self.session.scenario()));
-        nodes.first().filter(|node| node.is_node())?;
-        if let Some(service) = names.service_of(nodes) {
-            return Some(service);
-        }
-        Some(match nodes.len() {
-            1 => self.leader().unwrap_or_else(|| nodes[0].to_string()),
-            ..=LISTED_MAX => english::list(nodes, "and"),
-            many => english::count(many, if names.is_empty() { "node" } else { "instance" }),
-        })
-    }
-
     /// Names the fault in a few words: `crash-stop of the leader n1`.
     pub fn short_name(&self) -> String {
-        let class = faults::class(&self.fault.spec).name;
+        if let Some(effect) = self.fault.spec.scripted_effect() {
+            return effect;
+        }
+        let class = self.class();
+        let class_id = faults::class(&self.fault.spec).name;
+        if class_id == overload::OVERLOAD.name {
+            return class.to_owned();
+        }
+
+        // These titles can stand alone, whereas one such as "timing" needs the word "fault".
         let nouns =
             [&crash_stop::CRASH_STOP, &crash_recovery::CRASH_RECOVERY, &partition::PARTITION];
-        let is_noun = nouns.iter().any(|noun| noun.name == class);
+        let is_noun = nouns.iter().any(|noun| noun.name == class_id);
         match self.target() {
-            _ if let Some(effect) = self.fault.spec.scripted_effect() => effect,
-            _ if class == overload::OVERLOAD.name => self.class().to_owned(),
-            Some(target) if is_noun => format!("{} of {target}", self.class()),
-            Some(target) => format!("{} fault on {target}", self.class()),
-            None => format!("{} fault", self.class()),
+            Some(target) if is_noun => format!("{class} of {target}"),
+            Some(target) => format!("{class} fault on {target}"),
+            None => format!("{class} fault"),
         }
     }
 
     /// Names the fault with its id, class, variant and nodes.
     pub fn heading(&self) -> String {
+        let id = self.id();
         if let Some(effect) = self.fault.spec.scripted_effect() {
-            return format!("{} {}: {effect}", self.id(), self.class());
+            return format!("{id} {}: {effect}", self.class());
         }
-        let target = self.target().map_or_else(String::new, |target| format!(" on {target}"));
-        format!("{} {}{target}", self.id(), self.kind())
+        match self.target() {
+            Some(target) => format!("{id} {} on {target}", self.class_and_variant()),
+            None => format!("{id} {}", self.class_and_variant()),
+        }
     }
 
     /// Describes the fault in full: its heading, when it ended and its parameters.
     pub fn description(&self) -> String {
         let mut text = self.heading();
-        if self.fault.spec.sentence().is_some() {
+        let is_scripted = self.fault.spec.script_step().is_some();
+        if is_scripted {
             return text;
         }
-        if let Some(leader) = self.leader().filter(|_| self.nodes().len() > 1) {
+
+        if self.nodes.len() > 1
+            && let Some(leader) = self.leader()
+        {
             let _ = write!(text, ", including {leader}");
         }
         if let Some(ended) = self.activity.and_then(|activity| activity.ended) {
             let _ = write!(text, ", until {ended}");
         }
-        // The fault's name and nodes, already in `text`, fully describe the kinds of fault listed
-        // here. For any other kind, append its parameters.
-        let is_plain = matches!(
+        if !self.is_described_by_heading() {
+            // `broke` describes what the fault did, with its parameters.
+            let parameters = fault_descriptions::broke(self.session, &self.fault);
+            let _ = write!(text, ": {parameters}");
+        }
+        text
+    }
+
+    /// Returns whether the fault's name and nodes describe it fully, without its parameters.
+    fn is_described_by_heading(&self) -> bool {
+        matches!(
             self.fault.spec.inner(),
             FaultSpec::CrashStop { .. }
                 | FaultSpec::Pause { .. }
                 | FaultSpec::Partition { kind: Cut::Complete, .. }
                 | FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. }
-        );
-        if !is_plain {
-            let _ = write!(text, ": {}", fault_descriptions::broke(self.session, &self.fault));
-        }
-        text
+        )
     }
+
+    /// Formats the fault's failure class and variant: `timing (GC pause)`.
+    fn class_and_variant(&self) -> String {
+        let class = self.class();
+        let variant = self.fault.spec.title();
+        let variant_names_class = variant.split(' ').any(|word| word == class);
+        if variant_names_class { variant.to_owned() } else { format!("{class} ({variant})") }
+    }
+
+    /// Names the affected nodes, or their service if all its instances are affected.
+    fn target(&self) -> Option<String> {
+        let first = self.nodes.first()?;
+        if !first.is_node() {
+            return None;
+        }
+        let names = Names::of(self.session.scenario());
+        if let Some(service) = names.service_of(&self.nodes) {
+            return Some(service);
+        }
+        Some(match self.nodes.len() {
+            1 => self.leader().unwrap_or_else(|| first.to_string()),
+            ..=LISTED_MAX => english::list(&self.nodes, "and"),
+            many => english::count(many, if names.is_empty() { "node" } else { "instance" }),
+        })
+    }
+
+    /// Names the affected leader by its role in the protocol: `the coordinator n1`.
+    fn leader(&self) -> Option<String> {
+        let Leader { node, role } = self.activity?.leader?;
+        if !self.nodes.contains(&node) {
+            return None;
+        }
+        let role_name = self.session.scenario().protocol.entry().words.role(role);
+        Some(format!("the {role_name} {node}"))
+    }
+}
+
+/// Returns the nodes that the report names for `fault`, in ascending order.
+fn affected_nodes(session: &Session, run: &Measurements, fault: &Fault) -> Vec<Address> {
+    let mut nodes = match (fault.spec.inner(), run.links.get(&fault.id)) {
+        // Name the isolated side of a partition, even if it is the larger one.
+        (FaultSpec::Partition { kind: Cut::CannotReceive, .. }, Some(link)) => {
+            link.receivers.clone()
+        }
+        (FaultSpec::Partition { .. } | FaultSpec::Correlated { .. }, Some(link)) => {
+            link.senders.clone()
+        }
+        // A bad configuration rolls out node by node, so list every node that it has reached.
+        _ if faults::class(&fault.spec).name == CONFIGURATION.name => {
+            run.targets.get(&fault.id).into_iter().flatten().copied().collect()
+        }
+        _ => session.targets_of(fault.id).unwrap_or_default().to_vec(),
+    };
+    nodes.sort_unstable();
+    nodes
 }

@@ -1,14 +1,21 @@
 //! Incidents: the violations that share a cause, grouped so that each is reported once.
+//!
+//! Cause analysis explains some violations with a *causal chain*, which names the faults to blame.
+//! The chains are grouped first, by their faults. Then every violation of the run is assigned to
+//! one of the groups, and the impact of each group is counted.
+//!
+//! A violation is a `Finding` of a property checker. Its `grade` is `Failure` if clients saw it,
+//! `Breach` if it violates an internal invariant, and `Stall` if progress stopped. A `Deviation` is
+//! a tolerated error, and no violation. The *impact* is the number of requests or writes harmed.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::collect_run_data::Measured;
-use super::count_impact::{Impact, impacts};
+use super::collect_run_data::Measurements;
+use super::count_impact::{Impact, Period, impacts};
 use crate::causes::{Chain, Confirmed, explain_pending_request};
-
 use crate::oracles::{Finding, Severity, Subject};
-use crate::sim::collections::Sort;
-use crate::sim::{FaultId, Instant};
+use crate::sim::{EventId, FaultId, Instant};
 
 /// A group of violations caused by the same faults. They are either all safety or all liveness
 /// violations.
@@ -21,24 +28,62 @@ pub struct ViolationGroup<'a> {
     pub impacts: Vec<Impact<'a>>,
 }
 
-/// An incident while findings are being assigned to it.
-struct Group<'a> {
+/// An incident while violations are being assigned to it.
+struct Draft<'a> {
     chains: Vec<&'a Chain>,
-    findings: Vec<&'a Finding>,
+    violations: Vec<&'a Finding>,
     is_safety: bool,
 }
 
-fn faults(chain: &Chain) -> BTreeSet<FaultId> {
-    chain.faults.iter().map(|named| named.fault).collect()
+/// Identifies a finding.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FindingKey {
+    property: &'static str,
+    subject: Subject,
+    event: EventId,
 }
 
-fn findings(chain: &Chain) -> impl Iterator<Item = &Finding> {
-    chain.failures.iter().chain([&chain.finding])
+/// Groups the violations of a run into incidents, worst first.
+pub fn incidents<'a>(run: &'a Measurements, chains: &[&'a Chain]) -> Vec<ViolationGroup<'a>> {
+    let mut drafts = group_chains(run, chains);
+    assign_violations(run, &mut drafts);
+
+    // A safety failure of one incident ends the period in which the previous one counts its harm.
+    let safety_failures: Vec<Instant> =
+        drafts.iter().filter_map(Draft::first_safety_failure).collect();
+    let mut incidents: Vec<ViolationGroup> =
+        drafts.into_iter().filter_map(|draft| draft.finish(run, &safety_failures)).collect();
+    incidents.sort_by_key(|incident| {
+        let worst = incident.worst();
+        (worst.unit, Reverse(worst.count), worst.first.at)
+    });
+    incidents
 }
 
-fn period(chain: &Chain) -> (Instant, Instant) {
-    let at = chain.finding.at;
-    findings(chain).fold((at, at), |(first, last), found| (first.min(found.at), last.max(found.at)))
+/// Groups the causal chains of violations by incident. Each group starts with its worst chain.
+fn group_chains<'a>(run: &Measurements, chains: &[&'a Chain]) -> Vec<Draft<'a>> {
+    let mut worst_first = chains.to_vec();
+    worst_first.retain(|chain| chain.finding.grade != Severity::Deviation);
+    // Sort by the kind of harm. For the same kind, what clients saw comes before an invariant.
+    worst_first.sort_by_cached_key(|chain| {
+        let impacts = impacts(run, &[&chain.finding], Period::whole_run(run));
+        let worst_unit = impacts.first().map(|worst| worst.unit);
+        let is_invariant_violation = chain.finding.grade == Severity::Breach;
+        (worst_unit, is_invariant_violation)
+    });
+
+    let mut drafts: Vec<Draft> = Vec::new();
+    for chain in worst_first {
+        let is_safety = chain.finding.is_safety();
+        let same_incident = drafts
+            .iter_mut()
+            .find(|draft| draft.is_safety == is_safety && is_same_incident(chain, draft.chains[0]));
+        match same_incident {
+            Some(draft) => draft.chains.push(chain),
+            None => drafts.push(Draft { chains: vec![chain], violations: Vec::new(), is_safety }),
+        }
+    }
+    drafts
 }
 
 /// Returns whether the causal chain `lesser` belongs to the same incident as the chain `worst`.
@@ -47,94 +92,123 @@ fn period(chain: &Chain) -> (Instant, Instant) {
 /// and the two chains overlap in time. If `worst` is a safety violation, its effects last, so no
 /// overlap is needed.
 fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
-    let overlap = period(lesser).0 <= period(worst).1 && period(worst).0 <= period(lesser).1;
-    let (own, all) = (faults(lesser), faults(worst));
-    own == all || !own.is_empty() && own.is_subset(&all) && (worst.finding.is_safety() || overlap)
-}
-
-/// Groups the violations of a run into incidents, worst first.
-pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<ViolationGroup<'a>> {
-    let mut groups: Vec<Group> = Vec::new();
-    let mut chains = chains.to_vec();
-    chains.retain(|chain| chain.finding.grade != Severity::Deviation);
-    chains.order_by_cached_key(|chain| {
-        let impacts = impacts(run, &[&chain.finding], (Instant::ZERO, run.end));
-        (impacts.first().map(|worst| worst.unit), chain.finding.grade == Severity::Breach)
-    });
-    for chain in chains {
-        let is_safety = chain.finding.is_safety();
-        let same = groups
-            .iter_mut()
-            .find(|group| group.is_safety == is_safety && is_same_incident(chain, group.chains[0]));
-        match same {
-            Some(group) => group.chains.push(chain),
-            None => groups.push(Group { chains: vec![chain], findings: Vec::new(), is_safety }),
-        }
+    let lesser_faults = faults(lesser);
+    let worst_faults = faults(worst);
+    if lesser_faults == worst_faults {
+        return true;
     }
-    assign(run, &mut groups);
-    let starts: Vec<Instant> = groups.iter().filter_map(Group::first_safety_failure).collect();
-    let mut incidents: Vec<ViolationGroup> = Vec::new();
-    for group in groups {
-        let start = group.first_safety_failure().unwrap_or(run.end);
-        let next = starts.iter().filter(|other| **other > start).min();
-        let causes = group.chains.iter().flat_map(|chain| faults(chain));
-        let began = causes.filter_map(|fault| Some(run.faults.get(&fault)?.began)).min();
-        let period = (began.unwrap_or_default(), next.map_or(run.end, |at| Instant(at.0 - 1)));
-        let impacts = impacts(run, &group.findings, period);
-        let Some(worst) = impacts.first() else { continue };
-        let mut chains = group.chains;
-        chains.order_by_key(|chain| !findings(chain).any(|found| found.same(worst.first)));
-        incidents.push(ViolationGroup { chains, impacts });
-    }
-    incidents.order_by_key(|incident| {
-        let worst = incident.worst();
-        (worst.unit, std::cmp::Reverse(worst.count), worst.first.at)
-    });
-    incidents
+    let blames_subset = !lesser_faults.is_empty() && lesser_faults.is_subset(&worst_faults);
+    blames_subset && (worst.finding.is_safety() || period(lesser).overlaps(period(worst)))
 }
 
 /// Assigns each violation to the incident whose causal chains list it. A violation that is in no
-/// chain joins the latest incident that could explain it, preferably one about the same property.
-/// If there is none, it starts a new incident.
-fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
-    let key = |finding: &Finding| (finding.property, finding.subject, finding.event);
-    let listed = |group: &Group| group.chains.iter().flat_map(|c| findings(c)).map(key).collect();
-    let listed: Vec<BTreeSet<_>> = groups.iter().map(listed).collect();
-    for finding in &run.violations {
-        let is_safety = finding.is_safety();
-        let rank = |group: &Group| {
-            let earlier = group.chains.iter().filter(|chain| chain.finding.at <= finding.at);
-            let ranks = earlier.map(|c| (c.finding.property == finding.property, c.finding.at));
-            ranks.max()
-        };
-        let nearest = || {
-            // No causal chain lists this violation, so its cause is unknown. `may_join` restricts
-            // the incidents that it can join, to avoid blaming it on an unrelated fault.
-            let may_join = |group: &Group| {
-                let is_like = |chain: &&Chain| chain.finding.property == finding.property;
-                finding.grade == Severity::Stall && !run.was_reported_live(finding)
-                    || group.chains.is_empty()
-                    || finding.grade == Severity::Breach && group.chains.iter().any(is_like)
-                    || group.chains.iter().any(|chain| explain_pending_request::is_of_one(chain))
-                    || run
-                        .overdue()
-                        .any(|it| finding.subject == Subject::Call(it.call.0, it.call.1))
-            };
-            let same = groups.iter().enumerate();
-            let same = same.filter(|(_, group)| group.is_safety == is_safety && may_join(group));
-            same.max_by_key(|(_, group)| rank(group)).map(|(index, _)| index)
-        };
-        match listed.iter().position(|keys| keys.contains(&key(finding))).or_else(nearest) {
-            Some(index) => groups[index].findings.push(finding),
-            None => groups.push(Group { chains: Vec::new(), findings: vec![finding], is_safety }),
+/// chain joins the most likely incident. If there is none, it starts a new incident.
+fn assign_violations<'a>(run: &'a Measurements, drafts: &mut Vec<Draft<'a>>) {
+    let listed: Vec<BTreeSet<FindingKey>> = drafts.iter().map(Draft::listed_findings).collect();
+    for violation in &run.violations {
+        let key = FindingKey::of(violation);
+        let listing = listed.iter().position(|keys| keys.contains(&key));
+        match listing.or_else(|| most_likely_incident(run, drafts, violation)) {
+            Some(index) => drafts[index].violations.push(violation),
+            None => drafts.push(Draft {
+                chains: Vec::new(),
+                violations: vec![violation],
+                is_safety: violation.is_safety(),
+            }),
         }
     }
 }
 
-impl Group<'_> {
+/// Returns the index of the latest incident that could explain a violation which no chain lists,
+/// preferably one about the same property.
+fn most_likely_incident(
+    run: &Measurements,
+    drafts: &[Draft],
+    violation: &Finding,
+) -> Option<usize> {
+    let is_safety = violation.is_safety();
+    drafts
+        .iter()
+        .enumerate()
+        .filter(|(_, draft)| draft.is_safety == is_safety && draft.may_absorb(run, violation))
+        .max_by_key(|(_, draft)| {
+            // Rank each incident by the findings that it explains up to the violation's time: first
+            // by whether one has the same property, and then by how late that finding is.
+            let explained = draft.chains.iter().map(|chain| &chain.finding);
+            let earlier = explained.filter(|finding| finding.at <= violation.at);
+            earlier.map(|finding| (finding.property == violation.property, finding.at)).max()
+        })
+        .map(|(index, _)| index)
+}
+
+impl<'a> Draft<'a> {
+    fn listed_findings(&self) -> BTreeSet<FindingKey> {
+        self.chains.iter().flat_map(|chain| findings(chain)).map(FindingKey::of).collect()
+    }
+
+    /// Returns whether a violation that no causal chain lists may join this incident. Its cause is
+    /// unknown, so these conditions avoid blaming it on an unrelated fault.
+    fn may_absorb(&self, run: &Measurements, violation: &Finding) -> bool {
+        let blames_nothing = self.chains.is_empty();
+        // A final stall appears only in the verdicts at the end of the run.
+        let is_final_stall =
+            violation.grade == Severity::Stall && !run.was_reported_live(violation);
+        let repeats_invariant_violation = violation.grade == Severity::Breach
+            && self.chains.iter().any(|chain| chain.finding.property == violation.property);
+        // A pending request is one that is still in flight at the end of the run.
+        let explains_pending_request =
+            self.chains.iter().any(|chain| explain_pending_request::is_of_one(chain));
+
+        blames_nothing
+            || is_final_stall
+            || repeats_invariant_violation
+            || explains_pending_request
+            || is_about_overdue_request(run, violation)
+    }
+
+    /// Returns when clients first saw a safety violation of this incident.
     fn first_safety_failure(&self) -> Option<Instant> {
-        let failures = self.findings.iter().filter(|finding| finding.grade == Severity::Failure);
-        failures.map(|finding| finding.at).min().filter(|_| self.is_safety)
+        if !self.is_safety {
+            return None;
+        }
+        let failures = self.violations.iter().filter(|finding| finding.grade == Severity::Failure);
+        failures.map(|finding| finding.at).min()
+    }
+
+    /// Counts the incident's impact. Returns `None` if no violation was assigned to it.
+    /// `safety_failures` has the `first_safety_failure` of every incident.
+    fn finish(self, run: &Measurements, safety_failures: &[Instant]) -> Option<ViolationGroup<'a>> {
+        let impacts = impacts(run, &self.violations, self.period(run, safety_failures));
+        let worst = impacts.first()?;
+
+        let mut chains = self.chains;
+        // Put the chains that explain the worst impact first.
+        chains.sort_by_key(|chain| {
+            let explains_worst = findings(chain).any(|finding| finding.same(worst.first));
+            Reverse(explains_worst)
+        });
+        Some(ViolationGroup { chains, impacts })
+    }
+
+    /// Returns the period in which harm counts towards this incident. It lasts from the first
+    /// blamed fault to the end of the run. If clients saw a safety failure in this incident and
+    /// later in another, the period ends just before the later failure.
+    fn period(&self, run: &Measurements, safety_failures: &[Instant]) -> Period {
+        let blamed = self.chains.iter().flat_map(|chain| faults(chain));
+        let first_fault = blamed.filter_map(|fault| Some(run.faults.get(&fault)?.began)).min();
+
+        let failed_at = self.first_safety_failure().unwrap_or(run.end);
+        let next_failure = safety_failures.iter().filter(|at| **at > failed_at).min();
+        Period {
+            start: first_fault.unwrap_or_default(),
+            end: next_failure.map_or(run.end, |at| Instant(at.0 - 1)),
+        }
+    }
+}
+
+impl FindingKey {
+    fn of(finding: &Finding) -> FindingKey {
+        FindingKey { property: finding.property, subject: finding.subject, event: finding.event }
     }
 }
 
@@ -157,11 +231,37 @@ impl<'a> ViolationGroup<'a> {
         self.chains.first().map(|chain| faults(chain)).unwrap_or_default()
     }
 
-    /// Returns whether a rerun confirmed the cause of the worst violation.
+    /// Returns whether reruns confirmed a cause of the worst violation: a fault that is necessary
+    /// for it (`ButFor`), or is in a minimal set that is enough to cause it (`Minimal`).
     pub fn is_confirmed(&self) -> bool {
-        let named = self.chains.iter().take(1).flat_map(|chain| &chain.faults);
-        named
-            .map(|named| named.confirmed)
-            .any(|how| matches!(how, Confirmed::ButFor | Confirmed::Minimal))
+        let Some(chain) = self.chains.first() else { return false };
+        let mut causes = chain.faults.iter();
+        causes.any(|cause| matches!(cause.confirmed, Confirmed::ButFor | Confirmed::Minimal))
     }
+}
+
+fn is_about_overdue_request(run: &Measurements, finding: &Finding) -> bool {
+    let Subject::Call(client, serial) = finding.subject else { return false };
+    let id = (client, serial);
+    run.overdue().any(|request| request.call == id)
+}
+
+/// Returns the faults that a chain blames.
+fn faults(chain: &Chain) -> BTreeSet<FaultId> {
+    chain.faults.iter().map(|cause| cause.fault).collect()
+}
+
+/// Iterates over the findings that a chain explains.
+fn findings(chain: &Chain) -> impl Iterator<Item = &Finding> {
+    chain.failures.iter().chain([&chain.finding])
+}
+
+/// Returns the period from a chain's first finding to its last.
+fn period(chain: &Chain) -> Period {
+    let mut period = Period { start: chain.finding.at, end: chain.finding.at };
+    for failure in &chain.failures {
+        period.start = period.start.min(failure.at);
+        period.end = period.end.max(failure.at);
+    }
+    period
 }

@@ -1,16 +1,31 @@
 //! The report section for one incident: its timeline, and how its cause was confirmed.
+//!
+//! An *incident* is a group of violations with a common cause. Its *causal chains* lead from the
+//! faults through errors to the failures, and its *impacts* count the harm for each property.
+//!
+//! A section has a title, a timeline and labelled notes. Abridged:
+//!
+//! ```text
+//! Failed requests (liveness: availability, progress, latency SLO)
+//!   fault      5.000 s  F1 crash-stop on n1, n2 and n3, including the leader n1
+//!   error      5.000 s  no leader: n1, the leader of term 1, crashed, and no other node leads
+//!   failure    7.013 s  omission failure: 386 requests failed or timed out, the last at 14.983 s
+//!                       first: request c1#78 (write k4 := w109) timed out after 2 s
+//!
+//!   confirmed  Without F1, no request goes unanswered in this period (rerun with the same seed).
+//! ```
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use super::collect_run_data::{Measured, Request};
-use super::count_impact::{Impact, ImpactUnit};
-use super::describe_faults::Injected;
+use super::collect_run_data::{Measurements, Request};
+use super::count_impact::{Impact, ImpactUnit, Period};
+use super::describe_faults::InjectedFault;
 use super::group_violations::ViolationGroup;
 use super::service_summary::Services;
-use super::{IncidentSection, Note, Stage, TimelineEntry};
+use super::{EvidenceRow, IncidentSection, Note, Stage, TimelineEntry};
 use crate::causes;
-use crate::causes::{Chain, Confirmed};
+use crate::causes::{Brief, Chain, Confirmed};
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::percent;
 use crate::english;
@@ -23,7 +38,6 @@ use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
 use crate::oracles::finding::format_exact;
 use crate::oracles::progress::{convergence, eventual_delivery, metastable};
 use crate::oracles::{Finding, Severity, Signal};
-use crate::sim::collections::Sort;
 use crate::sim::{FaultId, Instant, Op, Outcome};
 
 /// Limit on the errors in an incident's timeline. The errors that led to the worst violation are
@@ -33,9 +47,11 @@ const ERRORS_MAX: usize = 6;
 /// The data about a run that is needed to write the report's sections.
 pub struct ReportContext<'a> {
     pub session: &'a Session,
-    pub run: &'a Measured,
-    pub faults: &'a [Injected<'a>],
+    pub run: &'a Measurements,
+    pub faults: &'a [InjectedFault<'a>],
+    /// `None` unless the scenario is a service graph.
     pub services: Option<&'a Services>,
+    /// The causal chains that cause analysis found, each with its short explanation.
     pub explained: &'a [ExplainedChain],
 }
 
@@ -47,68 +63,72 @@ impl ReportContext<'_> {
         incident: &ViolationGroup,
         described: &mut BTreeSet<FaultId>,
     ) -> IncidentSection {
-        let blamed_faults = incident.faults();
-        let faults = self.faults.iter().filter(|fault| blamed_faults.contains(&fault.id()));
-        let step = |fault: &Injected| {
-            let is_new = described.insert(fault.id());
-            let text = if is_new { fault.description() } else { fault.heading() };
-            TimelineEntry::new(Stage::Fault, fault.began(), text)
-        };
-        let mut steps: Vec<TimelineEntry> = faults.map(step).collect();
-        steps.extend(ReportContext::errors(incident));
-        // The same reads may violate several consistency models, so list each kind of harm (such as
-        // stale reads) only once.
-        let mut counted = BTreeSet::new();
-        let is_new = |impact: &&Impact| impact.noun().is_none() || counted.insert(impact.unit);
-        steps.extend(
-            incident
-                .impacts
-                .iter()
-                .filter(is_new)
-                .map(|it| self.violation_entry(it, &title(incident, it))),
-        );
-        let successes =
-            statements::conflicting_successes(self.session).filter(|_| incident.is_safety());
-        steps.extend(successes.map(|both| {
-            TimelineEntry::new(
-                Stage::Failure,
-                both[1].at,
-                statements::describe_successes(both, &ValueNames::of_run(self.session)),
-            )
-        }));
-        steps.order_by_key(|step| (step.at, step.stage));
+        let timeline = self.timeline(incident, described);
+        let has_failure = timeline.iter().any(|entry| entry.stage == Stage::Failure);
+
         let mut notes = Vec::new();
-        if steps.iter().all(|step| step.stage != Stage::Failure) {
-            notes.extend(self.unobserved_note().map(|text| Note::new("no failure", text)));
+        if !has_failure && let Some(text) = self.unobserved_note() {
+            notes.push(Note::new("no failure", text));
         }
-        if !incident.is_safety() {
-            notes.extend(
-                limiting_mechanisms(&incident.chains[..incident.chains.len().min(1)])
-                    .map(|by| Note::new("limited by", by)),
-            );
-        }
-        let gap = incident.chains.first().and_then(|chain| chain.gap_sentence(self.session));
-        notes.extend(gap.map(|text| Note::new("gap", text)));
-        notes.push(self.confirmation(incident));
-        let mut guarantees: Vec<&str> = Vec::new();
-        for guarantee in incident.impacts.iter().map(|impact| impact.names().guarantee) {
-            if !guarantees.contains(&guarantee) {
-                guarantees.push(guarantee);
+        if let Some(&chain) = incident.chains.first() {
+            if !incident.is_safety()
+                && let Some(mechanisms) = limiting_mechanisms(&[chain])
+            {
+                notes.push(Note::new("limited by", mechanisms));
+            }
+            // A chain has a gap if it blames a fault, but no error leads from it to the harm.
+            if let Some(text) = chain.gap_sentence(self.session) {
+                notes.push(Note::new("gap", text));
             }
         }
-        // If the incident includes a specific stall, such as a blocked transaction, use it for the
-        // title. Failed requests are only a symptom of the stall.
-        let is_specific = |impact: &&Impact| {
-            impact.unit == ImpactUnit::Stall
-                && !impact.is_no_progress()
-                && ![&convergence::KIND, &eventual_delivery::KIND]
-                    .iter()
-                    .any(|it| it.property == impact.first.property)
-        };
-        let named = incident.impacts.iter().find(is_specific).unwrap_or(incident.worst());
-        let category = incident.worst().names().category().title();
-        let title = format!("{} ({category}: {})", title(incident, named), guarantees.join(", "));
-        IncidentSection { title: english::capitalised(&title), steps, notes, fixes: Vec::new() }
+        notes.push(self.confirmation(incident));
+
+        IncidentSection { title: section_title(incident), timeline, notes, fixes: Vec::new() }
+    }
+
+    /// Lists the incident's faults, errors and failures in time order.
+    fn timeline(
+        &self,
+        incident: &ViolationGroup,
+        described: &mut BTreeSet<FaultId>,
+    ) -> Vec<TimelineEntry> {
+        let mut timeline = Vec::new();
+
+        let blamed = incident.faults();
+        for fault in self.faults.iter().filter(|fault| blamed.contains(&fault.id())) {
+            let is_new = described.insert(fault.id());
+            let text = if is_new { fault.description() } else { fault.heading() };
+            timeline.push(TimelineEntry::new(Stage::Fault, fault.began(), text));
+        }
+
+        timeline.extend(error_entries(incident));
+
+        // The same reads may violate several consistency models, so list each kind of harm (such as
+        // stale reads) only once.
+        let mut listed_units = BTreeSet::new();
+        for impact in &incident.impacts {
+            let counts_requests = impact.noun().is_some();
+            if !counts_requests {
+                timeline.push(self.violation_entry(incident, impact));
+                continue;
+            }
+            let is_new = listed_units.insert(impact.unit);
+            if is_new {
+                timeline.push(self.harmed_requests_entry(impact));
+            }
+        }
+
+        // In a protocol that may choose only one value, two successful writes show clients the
+        // violation. It becomes visible with the second response.
+        if incident.is_safety()
+            && let Some(successes @ [_, second]) = statements::conflicting_successes(self.session)
+        {
+            let text = statements::describe_successes(successes, &ValueNames::of_run(self.session));
+            timeline.push(TimelineEntry::new(Stage::Failure, second.at, text));
+        }
+
+        timeline.sort_by_key(|entry| (entry.at, entry.stage));
+        timeline
     }
 
     /// Returns a note saying that no client observed the violation. Returns `None` if that is not
@@ -118,117 +138,113 @@ impl ReportContext<'_> {
             return Some("this run has no clients that could observe the violation");
         }
         let is_checked = judged(self.session.scenario()).contains(&linearizable::KIND.property);
-        let mut findings = self.session.signals().filter_map(Signal::raised);
-        let is_seen = findings.any(|it| {
-            it.grade == Severity::Failure && matches!(Harm::of(it), Some(Harm::Unsafe(_)))
+        let saw_unsafe_result = self.session.signals().filter_map(Signal::raised).any(|finding| {
+            finding.grade == Severity::Failure && matches!(Harm::of(finding), Some(Harm::Unsafe(_)))
         });
-        let is_seen = is_seen || self.run.requests.iter().any(|it| it.read.is_some());
-        (is_checked && !is_seen).then_some("no client observed this violation during the run")
+        let saw_bad_read = self.run.requests.iter().any(|request| request.bad_read.is_some());
+        if !is_checked || saw_unsafe_result || saw_bad_read {
+            return None;
+        }
+        Some("no client observed this violation during the run")
     }
 
-    /// Lists the errors that led to an incident's worst violation, then other kinds of error from
-    /// its lesser violations, up to `ERRORS_MAX` in total.
-    fn errors(incident: &ViolationGroup) -> Vec<TimelineEntry> {
-        let is_listed = |name| incident.impacts.iter().any(|it| it.names().violation == name);
-        let mut errors: Vec<causes::Step> = Vec::new();
-        for (index, chain) in incident.chains.iter().enumerate() {
-            let mut steps = chain.steps();
-            steps
-                .retain(|step| !is_listed(step.name) && errors.iter().all(|e| e.name != step.name));
-            if index > 0 {
-                steps.truncate(ERRORS_MAX.saturating_sub(errors.len()));
-            }
-            errors.extend(steps);
+    /// Builds the timeline entry for an impact that counts no requests, from its first violation.
+    fn violation_entry(&self, incident: &ViolationGroup, impact: &Impact) -> TimelineEntry {
+        let first = impact.first;
+        let is_invariant_violation = first.grade == Severity::Breach;
+        let stage = if is_invariant_violation { Stage::Error } else { Stage::Failure };
+
+        let mut text = impact_title(incident, impact);
+        if !is_invariant_violation {
+            text = format!("{}, {text}", impact.class());
         }
-        let entry = |step: &causes::Step| TimelineEntry {
-            is_reaction: step.is_reaction,
-            ..TimelineEntry::new(Stage::Error, step.at, step.line())
-        };
-        errors.iter().map(entry).collect()
+        if let Some(at) = self.progress_resumed_at(impact) {
+            let _ = write!(text, " until {at}");
+        }
+        let _ = write!(text, ": {}", self.session.rename(&first.text));
+        TimelineEntry::new(stage, first.at, text)
     }
 
-    /// Builds the timeline entry for the violations of one property: their failure class, their
-    /// count and the first as an example.
-    fn violation_entry(&self, impact: &Impact, title: &str) -> TimelineEntry {
-        let (first, (began, ended)) = (impact.first, impact.period);
-        if impact.noun().is_none() {
-            let stage = if first.grade == Severity::Breach { Stage::Error } else { Stage::Failure };
-            let mut text = match stage {
-                Stage::Error => title.to_owned(),
-                _ => format!("{}, {title}", impact.class()),
-            };
-            // Other stalls can end without the recovery that a reader would take the time for.
-            let succeeds = |at: &Instant| {
-                self.run.requests.iter().any(|it| it.ended == *at && it.success().is_some())
-            };
-            let end = self.run.recovered_at(first).filter(succeeds);
-            if let Some(at) = end.filter(|_| impact.is_no_progress() && impact.count == 1) {
-                let _ = write!(text, " until {at}");
-            }
-            return TimelineEntry::new(
-                stage,
-                first.at,
-                format!("{text}: {}", self.session.rename(&first.text)),
-            );
+    /// Returns when a single period without progress ended, if a successful request ended it. Other
+    /// stalls can end without a recovery, so their end time would mislead.
+    fn progress_resumed_at(&self, impact: &Impact) -> Option<Instant> {
+        if !impact.is_no_progress() || impact.count != 1 {
+            return None;
         }
-        let mut text = format!("{}: {}", impact.class(), impact.sentence(None));
-        if first.property == SLOWDOWN_KIND.property {
-            let _ =
-                write!(text, " (over {}) during a tenfold slowdown", format_exact(self.run.slo));
-        } else if matches!(impact.unit, ImpactUnit::SlowRequest | ImpactUnit::OverdueRequest) {
-            let _ = write!(text, " (SLO {})", format_exact(self.run.slo));
-        }
-        if ended > began && impact.unit != ImpactUnit::LostWrite {
-            let _ = write!(text, ", the last at {ended}");
-        }
-        let mut step = TimelineEntry::new(Stage::Failure, began, text);
+        let at = self.run.recovered_at(impact.first)?;
+        let has_success =
+            self.run.requests.iter().any(|request| request.ended == at && request.is_success());
+        has_success.then_some(at)
+    }
+
+    /// Builds the timeline entry for an impact that counts requests: its failure class, its count
+    /// and the first violation as an example.
+    fn harmed_requests_entry(&self, impact: &Impact) -> TimelineEntry {
+        let Period { start, end } = impact.period;
+        let mut entry = TimelineEntry::new(Stage::Failure, start, self.describe_harm(impact));
+
+        // A service graph's entry gets the share of requests that were harmed. A cluster's entry
+        // gets the first violation as an example, unless the counted requests begin at another
+        // time, or the violation is about a lost write that reappeared.
         if self.session.scenario().services().is_some() {
-            let during = self.run.count(|request| (began..=ended).contains(&request.ended));
-            let percent = percent(impact.count, during);
-            if percent > 0 && ended > began {
-                let _ = write!(step.text, " ({percent}% of all requests in that period)");
+            let all_requests = self.run.count(|request| impact.period.contains(request.ended));
+            let share = percent(impact.count, all_requests);
+            if share > 0 && end > start {
+                let _ = write!(entry.text, " ({share}% of all requests in that period)");
             }
-        } else if began == first.at && !self.run.is_write_in_final_log(first) {
-            let label = if impact.count > 1 { "first: " } else { "" };
-            step.example = Some(format!("{label}{}", self.session.rename(&first.text)));
+        } else if start == impact.first.at && !self.run.is_write_in_final_log(impact.first) {
             if matches!(impact.unit, ImpactUnit::StaleRead | ImpactUnit::WrongRead) {
-                step.history = self.witnesses(first);
-                // The linearizability checker describes a violation as a cycle of requests, which
-                // is hard to read. Replace its text with a plain sentence that introduces the
-                // requests listed below it.
-                if self.session.evidence(first).bad_read().is_none() && step.history.len() > 2 {
-                    step.example = Some(
-                        "no single order of these requests explains what they returned:".to_owned(),
-                    );
-                }
+                entry.evidence = self.evidence_rows(impact.first);
             }
+            entry.example = Some(self.example(impact, &entry.evidence));
         }
-        step
+        entry
     }
 
-    /// Lists the requests that are the evidence for a finding, each as its ID, operation and time
-    /// span.
-    fn witnesses(&self, finding: &Finding) -> Vec<[String; 3]> {
-        let proves = |request: &&Request| finding.evidence.contains(&request.operation.witness());
-        let mut requests: Vec<&Request> = self.run.requests.iter().filter(proves).collect();
-        requests.order_by_key(|request| request.operation.called);
+    /// Formats an impact's class, count and end: `omission failure: 3 requests failed, the last at
+    /// …`.
+    fn describe_harm(&self, impact: &Impact) -> String {
+        let mut text = format!("{}: {}", impact.class(), impact.sentence(None));
+
+        let slo = format_exact(self.run.slo);
+        if impact.first.property == SLOWDOWN_KIND.property {
+            let _ = write!(text, " (over {slo}) during a tenfold slowdown");
+        } else if matches!(impact.unit, ImpactUnit::SlowRequest | ImpactUnit::OverdueRequest) {
+            let _ = write!(text, " (SLO {slo})");
+        }
+
+        let Period { start, end } = impact.period;
+        if end > start && impact.unit != ImpactUnit::LostWrite {
+            let _ = write!(text, ", the last at {end}");
+        }
+        text
+    }
+
+    /// Describes the first violation of an impact. The `evidence` is listed below the result.
+    fn example(&self, impact: &Impact, evidence: &[EvidenceRow]) -> String {
+        // The linearizability checker describes a violation as a cycle of requests, which is hard
+        // to read. Replace its text with a plain sentence that introduces those requests.
+        let is_cycle =
+            evidence.len() > 2 && self.session.evidence(impact.first).bad_read().is_none();
+        if is_cycle {
+            return "no single order of these requests explains what they returned:".to_owned();
+        }
+        let label = if impact.count > 1 { "first: " } else { "" };
+        format!("{label}{}", self.session.rename(&impact.first.text))
+    }
+
+    /// Lists the requests that are the evidence for a finding, in the order in which they began.
+    fn evidence_rows(&self, finding: &Finding) -> Vec<EvidenceRow> {
+        let mut requests: Vec<&Request> = self
+            .run
+            .requests
+            .iter()
+            .filter(|request| finding.evidence.contains(&request.operation.witness()))
+            .collect();
+        requests.sort_by_key(|request| request.operation.called);
+
         let values = ValueNames::of_run(self.session);
-        let row = |request: &&Request| {
-            let operation = request.operation;
-            let what = match (operation.op, operation.returned.map(|(_, outcome)| outcome)) {
-                (op @ Op::Read { .. }, Some(Outcome::Read(Some(value)))) => {
-                    format!("{op} → {}", values.name(value))
-                }
-                (op @ Op::Read { .. }, Some(Outcome::Read(None))) => format!("{op} → no value"),
-                (op, Some(Outcome::Refused | Outcome::Busy)) => format!("{op} (rejected)"),
-                (op, None) => format!("{op} (outcome unknown)"),
-                (op, Some(_)) => op.to_string(),
-            };
-            let (client, serial) = operation.call;
-            let period = format!("{} to {}", operation.called_at, request.ended);
-            [format!("{client}#{serial}"), values.rename(&what), period]
-        };
-        requests.iter().map(row).collect()
+        requests.into_iter().map(|request| evidence_row(request, &values)).collect()
     }
 
     /// Reports whether reruns without the faults confirmed the cause.
@@ -236,19 +252,102 @@ impl ReportContext<'_> {
         let Some(chain) = incident.chains.first() else {
             return Note::new("cause", "not analysed");
         };
-        let label = match chain.faults.first().map(|named| named.confirmed) {
+        let label = match chain.faults.first().map(|cause| cause.confirmed) {
             None => "cause",
             Some(Confirmed::ButFor | Confirmed::Minimal) => "confirmed",
             Some(Confirmed::Proposed | Confirmed::Unconfirmed) => "unconfirmed",
         };
-        let explained = self.explained.iter().find(|it| std::ptr::eq(&raw const it.chain, *chain));
-        let reruns = explained.and_then(|it| it.brief.reruns.as_ref());
+        let reruns = self.brief_of(chain).and_then(|brief| brief.reruns.as_ref());
         Note::new(label, chain.confirmation_sentence(self.session, reruns))
+    }
+
+    /// Returns the short explanation of `chain`, if it is one of the chains in `self.explained`.
+    pub(super) fn brief_of(&self, chain: &Chain) -> Option<&Brief> {
+        self.explained
+            .iter()
+            .find(|explained| std::ptr::eq(&raw const explained.chain, chain))
+            .map(|explained| &explained.brief)
     }
 }
 
-/// Names an impact. A lasting outage is metastable only if something sustains it.
-fn title(incident: &ViolationGroup, impact: &Impact) -> String {
+/// Lists the errors that led to an incident's worst violation, then other kinds of error from its
+/// lesser violations, up to `ERRORS_MAX` in total.
+fn error_entries(incident: &ViolationGroup) -> Vec<TimelineEntry> {
+    // An error that is also one of the impacts has its own entry in the timeline.
+    let is_impact = |name| incident.impacts.iter().any(|impact| impact.names().violation == name);
+    let mut errors: Vec<causes::Step> = Vec::new();
+    for (index, chain) in incident.chains.iter().enumerate() {
+        let mut steps = chain.steps();
+        steps.retain(|step| {
+            let is_repeat = errors.iter().any(|error| error.name == step.name);
+            !is_repeat && !is_impact(step.name)
+        });
+        let is_worst_chain = index == 0;
+        if !is_worst_chain {
+            steps.truncate(ERRORS_MAX.saturating_sub(errors.len()));
+        }
+        errors.extend(steps);
+    }
+
+    errors
+        .iter()
+        .map(|error| TimelineEntry {
+            is_reaction: error.is_reaction,
+            ..TimelineEntry::new(Stage::Error, error.at, error.line())
+        })
+        .collect()
+}
+
+fn evidence_row(request: &Request, values: &ValueNames) -> EvidenceRow {
+    let op = request.operation.op;
+    let operation = match (op, request.outcome()) {
+        (Op::Read { .. }, Some(Outcome::Read(Some(value)))) => {
+            format!("{op} → {}", values.name(value))
+        }
+        (Op::Read { .. }, Some(Outcome::Read(None))) => format!("{op} → no value"),
+        (_, Some(Outcome::Refused | Outcome::Busy)) => format!("{op} (rejected)"),
+        (_, None) => format!("{op} (outcome unknown)"),
+        (_, Some(_)) => op.to_string(),
+    };
+    let (client, serial) = request.operation.call;
+    EvidenceRow {
+        id: format!("{client}#{serial}"),
+        operation: values.rename(&operation),
+        period: format!("{} to {}", request.operation.called_at, request.ended),
+    }
+}
+
+/// Names an incident, followed by the category and the names of the guarantees that it violated.
+fn section_title(incident: &ViolationGroup) -> String {
+    let mut guarantees: Vec<&str> = Vec::new();
+    for impact in &incident.impacts {
+        let guarantee = impact.names().guarantee;
+        if !guarantees.contains(&guarantee) {
+            guarantees.push(guarantee);
+        }
+    }
+
+    // If the incident includes a specific stall, such as a blocked transaction, use it for the
+    // title. Failed requests are only a symptom of the stall.
+    let stall = incident.impacts.iter().find(|impact| is_specific_stall(impact));
+    let name = impact_title(incident, stall.unwrap_or(incident.worst()));
+    let category = incident.worst().names().category().title();
+    english::capitalised(&format!("{name} ({category}: {})", guarantees.join(", ")))
+}
+
+/// Returns whether a stall has a name of its own, such as a blocked transaction, as opposed to a
+/// general lack of progress, convergence or delivery.
+fn is_specific_stall(impact: &Impact) -> bool {
+    let property = impact.first.property;
+    impact.unit == ImpactUnit::Stall
+        && !impact.is_no_progress()
+        && property != convergence::KIND.property
+        && property != eventual_delivery::KIND.property
+}
+
+/// Names an impact. An outage that outlasts its trigger is called metastable only if a feedback
+/// loop sustains it. If the analysis found no such loop, it is called a slow recovery.
+fn impact_title(incident: &ViolationGroup, impact: &Impact) -> String {
     let is_explained = !incident.chains.is_empty();
     let is_sustained = incident.chains.iter().any(|chain| chain.has_feedback());
     if impact.first.property == metastable::KIND.property && is_explained && !is_sustained {
@@ -261,5 +360,5 @@ fn title(incident: &ViolationGroup, impact: &Impact) -> String {
 pub fn limiting_mechanisms(chains: &[&Chain]) -> Option<String> {
     let names: BTreeSet<&str> =
         chains.iter().flat_map(|chain| chain.limiting_mechanisms()).collect();
-    (!names.is_empty()).then(|| english::list(&Vec::from_iter(names), "and"))
+    (!names.is_empty()).then(|| english::list(names, "and"))
 }

@@ -1,7 +1,16 @@
 //! The report that `faultlab run` prints.
 //!
-//! [`Report::new`] builds it from the causal chains and from measurements of the run, and
-//! `render` lays it out.
+//! [`Report::new`] builds it in these steps, and `render` and `short_form` lay it out:
+//!
+//! 1. `collect_run_data` replays the run to measure its requests, violations and faults.
+//! 2. `group_violations` groups the violations into *incidents*, by their *causal chains*. A chain
+//!    leads from faults through errors to a failure, and comes from cause analysis.
+//! 3. `incident_section` writes a section for each incident, and `suggest_fixes` adds its fixes.
+//! 4. `summary_line` writes the first line, and `harmless_faults_and_errors` the closing notes.
+//!
+//! A *cluster* is a set of nodes that run one protocol, and a *service graph* is a set of services
+//! that call each other. A scenario's `expect` entries state what its run should show, and its
+//! `what_if` entries what a rerun with one change should show.
 
 mod collect_run_data;
 mod count_impact;
@@ -21,28 +30,30 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use collect_run_data::{Measured, Request};
-use describe_faults::Injected;
+use collect_run_data::{Measurements, Request};
+use describe_faults::InjectedFault;
+use group_violations::ViolationGroup;
 use incident_section::ReportContext;
 use service_summary::Services;
 use short_form::ShortForm;
 use suggest_fixes::FixSelector;
+use summary_line::ExpectationCounts;
 
 use super::explain_run::ExplainedChain;
 use crate::causes::{Brief, Chain, Remedies, Stage, explain_pending_request};
 use crate::english;
 use crate::lab::assessment::{Assessment, Grade};
 use crate::lab::replay::Digest;
-use crate::lab::scenario::Expectation;
 use crate::lab::scenario::expectations::{Judgement, Spellings};
 use crate::lab::session::request_log::Counts;
-use crate::lab::{Names, Session, WhatIf};
+use crate::lab::{Change, Names, Session, WhatIf};
 use crate::oracles::{Severity, Verdict};
-use crate::sim::{Instant, Outcome, Span};
+use crate::sim::{Instant, Span};
 
 /// The result of a run, ready to be printed.
 #[derive(Debug)]
 pub struct Report {
+    /// The run's overall status, such as unsafe or degraded.
     grade: Grade,
     summary: String,
     /// Further summary lines, such as an outage that a safety violation would otherwise hide.
@@ -50,11 +61,11 @@ pub struct Report {
     /// The scenario, its protocol and its seed.
     heading: String,
     requests: Requests,
-    /// The service levels and SLO results. `None` unless the scenario is a service graph.
+    /// The service levels and SLO results. `None` for a cluster without SLOs.
     services: Option<Services>,
     /// One report section per incident (a group of violations with a common cause), worst first.
     incident_sections: Vec<IncidentSection>,
-    /// `None` if no cause was analysed.
+    /// The short explanation that follows the summary. `None` if no cause was analysed.
     short_form: Option<ShortForm>,
     notes: Vec<Note>,
     expect: Expectations,
@@ -63,14 +74,21 @@ pub struct Report {
     names: Names,
 }
 
+/// A `what_if` entry of a scenario, and whether its rerun met it.
+pub struct CheckedWhatIf {
+    pub what_if: WhatIf,
+    pub is_met: bool,
+}
+
 /// The run to report on, and its analysis.
 pub struct Source<'a> {
     pub name: &'a str,
     pub session: &'a Session,
     pub chains: &'a [ExplainedChain],
+    /// The configuration changes that reruns tried as fixes. `None` if there was no search.
     pub remedies: Option<&'a Remedies>,
-    /// Each `what_if` entry of the scenario, and whether it was met.
-    pub what_if: &'a [(WhatIf, bool)],
+    pub what_if: &'a [CheckedWhatIf],
+    /// The expectations as the scenario file writes them, for quoting.
     pub(crate) spellings: &'a Spellings,
     /// Whether the run is a replay, which `--set` cannot change.
     pub is_replay: bool,
@@ -83,9 +101,17 @@ struct Requests {
     /// Successful requests whose response was incomplete.
     partial: u64,
     in_flight: usize,
-    /// The median, 99th percentile and maximum latency of the successful requests.
-    latency: Option<[Span; 3]>,
+    /// `None` if no request succeeded.
+    latency: Option<Latency>,
     slo: Span,
+}
+
+/// The latency of the successful requests.
+#[derive(Clone, Copy, Debug)]
+struct Latency {
+    p50: Span,
+    p99: Span,
+    max: Span,
 }
 
 /// The report section for one incident: its title, timeline, notes and suggested fixes.
@@ -93,7 +119,7 @@ struct Requests {
 struct IncidentSection {
     title: String,
     /// Faults, errors and failures in time order.
-    steps: Vec<TimelineEntry>,
+    timeline: Vec<TimelineEntry>,
     notes: Vec<Note>,
     fixes: Vec<Fix>,
 }
@@ -102,12 +128,21 @@ struct IncidentSection {
 #[derive(Debug)]
 struct TimelineEntry {
     stage: Stage,
+    /// Whether the report labels this error as the system's reaction to a fault.
     is_reaction: bool,
     at: Instant,
     text: String,
     example: Option<String>,
-    /// The requests that demonstrate a failure, each as its ID, operation and time span.
-    history: Vec<[String; 3]>,
+    /// The requests that demonstrate a failure.
+    evidence: Vec<EvidenceRow>,
+}
+
+/// A request that demonstrates a failure, as the cells of a table row.
+#[derive(Debug)]
+struct EvidenceRow {
+    id: String,
+    operation: String,
+    period: String,
 }
 
 /// A line of the report that starts with a label, such as `masked` or `latent`.
@@ -120,8 +155,9 @@ struct Note {
 /// A suggested configuration change, and its measured effect on the failures.
 #[derive(Debug)]
 struct Fix {
-    change: crate::lab::Change,
+    change: Change,
     label: &'static str,
+    /// The change as text, such as `--set nodes=7`.
     setting: String,
     effect: String,
     /// Whether it is the standard fix for a step of the explanation.
@@ -131,76 +167,63 @@ struct Fix {
 /// The number of expectations, and a description of each that was not met.
 #[derive(Debug)]
 struct Expectations {
-    unjudged: Vec<String>,
     total: usize,
     unmet: Vec<String>,
+    /// The expectations that the run can neither confirm nor refute.
+    unjudged: Vec<String>,
+}
+
+/// The explanation of a request that is still in flight at the end of the run, past the SLO.
+struct OverdueRequest {
+    chain: Chain,
+    brief: Brief,
 }
 
 impl Report {
     pub fn new(source: &Source) -> Report {
         let session = source.session;
-        let run = Measured::of_session(session);
-        let faults = Injected::all(session, &run);
-        let levels = session.service_levels().map(|recorder| recorder.levels(session.clock()));
-        let is_graph = levels.is_some();
-        let levels = levels.or_else(|| session.slo_levels());
-        let services = levels.map(|levels| Services {
-            slo: levels.check_objectives(&session.scenario().slo),
-            levels,
-            faults: run.faults.len(),
-        });
+        let run = Measurements::of_session(session);
+        let faults = InjectedFault::all(session, &run);
+        // A cluster with SLOs has service levels too, but only a service graph's report is worded
+        // in terms of them. So the context gets them only for a service graph.
+        let services = Services::of(session, run.faults.len());
+        let is_service_graph = session.service_levels().is_some();
         let context = ReportContext {
             session,
             run: &run,
             faults: &faults,
-            services: services.as_ref().filter(|_| is_graph),
+            services: if is_service_graph { services.as_ref() } else { None },
             explained: source.chains,
         };
-        let pending = overdue_request_chain(source, &run);
-        let explained: Vec<&Chain> = source.chains.iter().map(|it| &it.chain).collect();
-        let chains: Vec<&Chain> =
-            explained.iter().copied().chain(pending.as_ref().map(|it| &it.0)).collect();
+
+        // An overdue request may have no causal chain yet, so explain it here.
+        let overdue = explain_overdue_request(source, &run);
+        let mut chains: Vec<&Chain> =
+            source.chains.iter().map(|explained| &explained.chain).collect();
+        if let Some(overdue) = &overdue {
+            chains.push(&overdue.chain);
+        }
         let incidents = group_violations::incidents(&run, &chains);
-        let mut fixer =
-            source.remedies.map(|remedies| FixSelector::new(remedies, !source.is_replay));
-        let mut described = BTreeSet::new();
-        let blocks = incidents.iter().map(|incident| {
-            let mut block = context.incident_section(incident, &mut described);
-            if let Some(fixer) = &mut fixer {
-                let (latent, fixes) = fixer.fixes(incident);
-                block.notes.extend(latent);
-                block.fixes = fixes;
-            }
-            block
-        });
-        let expect = Expectations::of(session, source.spellings, &run.verdicts);
-        let unmet = source.what_if.iter().filter(|(_, met)| !met);
-        let unmet = unmet.map(|(what_if, _)| source.spellings.quote_what_if(what_if));
-        let what_if = Expectations {
-            total: source.what_if.len(),
-            unmet: unmet.collect(),
-            unjudged: Vec::new(),
+
+        let expect = Expectations::of_scenario(session, source.spellings, &run.verdicts);
+        let what_if = Expectations::of_what_ifs(source);
+        let expectation_counts = ExpectationCounts {
+            unmet: expect.unmet.len() + what_if.unmet.len(),
+            unjudged: expect.unjudged.len(),
         };
+
         let assessment = Assessment::of(session);
         let grade = assessment.grade();
-        let summary = context.summary(
-            grade,
-            &incidents,
-            (expect.unmet.len() + what_if.unmet.len(), expect.unjudged.len()),
-        );
-        let details = services.iter().flat_map(|it| {
-            if is_graph { it.details() } else { Vec::from_iter(it.unmet_objectives()) }
-        });
-        let outage = context.outage_line(&incidents).into_iter();
+        let overdue_brief = overdue.as_ref().map(|overdue| &overdue.brief);
         Report {
             grade,
-            summary,
-            details: outage.chain(context.unobserved_lines()).chain(details).collect(),
+            summary: context.summary(grade, &incidents, expectation_counts),
+            details: detail_lines(&context, &incidents, services.as_ref()),
             heading: heading(source),
             requests: Requests::of(&assessment, &run),
-            incident_sections: blocks.collect(),
-            short_form: context.short_form(&incidents, pending.as_ref().map(|it| &it.1)),
-            notes: context.notes(&incidents, &explained),
+            incident_sections: incident_sections(source, &context, &incidents),
+            short_form: context.short_form(&incidents, overdue_brief),
+            notes: context.notes(&incidents),
             expect,
             what_if,
             names: Names::of(session.scenario()),
@@ -209,75 +232,147 @@ impl Report {
     }
 }
 
-/// Builds a causal chain for the oldest overdue request (still in flight, past the SLO). Returns
-/// `None` if the run already has a chain for a liveness violation.
-fn overdue_request_chain(source: &Source, run: &Measured) -> Option<(Chain, Brief)> {
-    let is_liveness = |ExplainedChain { chain, .. }: &ExplainedChain| {
-        chain.finding.grade != Severity::Deviation && !chain.finding.is_safety()
-    };
-    run.overdue().next().filter(|_| !source.chains.iter().any(is_liveness))?;
-    explain_pending_request::explain(source.session).filter(|(chain, _)| !chain.faults.is_empty())
+/// Explains the oldest overdue request. Returns `None` if the run already has a causal chain for a
+/// liveness violation, or if the explanation names no fault.
+fn explain_overdue_request(source: &Source, run: &Measurements) -> Option<OverdueRequest> {
+    let has_overdue_request = run.overdue().next().is_some();
+    let has_liveness_chain = source.chains.iter().any(|explained| {
+        let finding = &explained.chain.finding;
+        finding.grade != Severity::Deviation && !finding.is_safety()
+    });
+    if !has_overdue_request || has_liveness_chain {
+        return None;
+    }
+
+    let (chain, brief) = explain_pending_request::explain(source.session)?;
+    if chain.faults.is_empty() {
+        return None;
+    }
+    Some(OverdueRequest { chain, brief })
 }
 
-fn heading(Source { name, session, .. }: &Source) -> String {
+/// Returns the lines that follow the summary. Unlike `context.services`, `services` is also set for
+/// a cluster with SLOs.
+fn detail_lines(
+    context: &ReportContext,
+    incidents: &[ViolationGroup],
+    services: Option<&Services>,
+) -> Vec<String> {
+    let mut lines = Vec::new();
+    lines.extend(context.outage_line(incidents));
+    lines.extend(context.unobserved_lines());
+    if let Some(service_graph) = context.services {
+        lines.extend(service_graph.details());
+    } else if let Some(cluster) = services {
+        lines.extend(cluster.unmet_objectives());
+    }
+    lines
+}
+
+/// Names the run: its scenario, system, seed, length and digest.
+fn heading(source: &Source) -> String {
+    let Source { name, session, .. } = source;
     let scenario = session.scenario();
-    let nodes = u64::from(scenario.nodes);
-    let system = match scenario.services() {
-        Some(services) => {
-            format!(
-                "{}, {}",
-                english::count(services, "service"),
-                english::count(nodes, "instance")
-            )
-        }
-        None => format!(
-            "{}, {}",
-            scenario.protocol.entry().display_name(),
-            english::count(nodes, "node")
-        ),
+    let system = if let Some(services) = scenario.services() {
+        let instances = english::count(scenario.nodes, "instance");
+        format!("{}, {instances}", english::count(services, "service"))
+    } else {
+        let protocol = scenario.protocol.entry().display_name();
+        format!("{protocol}, {}", english::count(scenario.nodes, "node"))
     };
-    let (seed, seconds) = (session.seed(), (session.clock().0 / 1_000) as f64 / 1e3);
-    format!("{name}: {system}, seed {seed}, {seconds} s, digest {}", Digest(session.digest()))
+
+    let whole_millis = session.clock().0 / 1_000;
+    let seconds = whole_millis as f64 / 1e3;
+    let digest = Digest(session.digest());
+    format!("{name}: {system}, seed {}, {seconds} s, digest {digest}", session.seed())
+}
+
+/// Builds a section for each incident, with fixes if the analysis searched for any.
+fn incident_sections(
+    source: &Source,
+    context: &ReportContext,
+    incidents: &[ViolationGroup],
+) -> Vec<IncidentSection> {
+    let is_settable = !source.is_replay;
+    let mut selector = source.remedies.map(|remedies| FixSelector::new(remedies, is_settable));
+    let mut described_faults = BTreeSet::new();
+
+    let mut sections = Vec::new();
+    for incident in incidents {
+        let mut section = context.incident_section(incident, &mut described_faults);
+        if let Some(selector) = &mut selector {
+            section.notes.extend(selector.latent_condition(incident));
+            section.fixes = selector.select(incident);
+        }
+        sections.push(section);
+    }
+    sections
 }
 
 impl Requests {
-    fn of(assessment: &Assessment, run: &Measured) -> Requests {
-        let mut latencies: Vec<Span> = run.requests.iter().filter_map(Request::success).collect();
-        latencies.sort_unstable();
-        // Compute percentiles by the nearest-rank method, without interpolation.
-        let percentile = |percent: usize| latencies[(latencies.len() * percent).div_ceil(100) - 1];
-        let outcome = |request: &Request| request.operation.returned.map(|(_, it)| it);
+    fn of(assessment: &Assessment, run: &Measurements) -> Requests {
         Requests {
             counts: assessment.counts_since(Instant::ZERO),
-            partial: run.count(|request| outcome(request) == Some(Outcome::IN_PART)),
+            partial: run.count(Request::is_partial),
             slo: run.slo,
             in_flight: assessment.current.requests.open,
-            latency: (!latencies.is_empty()).then(|| [50, 99, 100].map(percentile)),
+            latency: Latency::of(&run.requests),
         }
     }
 }
 
+impl Latency {
+    fn of(requests: &[Request]) -> Option<Latency> {
+        let mut latencies: Vec<Span> =
+            requests.iter().filter_map(Request::success_latency).collect();
+        if latencies.is_empty() {
+            return None;
+        }
+        latencies.sort_unstable();
+
+        // Compute percentiles by the nearest-rank method, without interpolation.
+        let percentile = |percent: usize| latencies[(latencies.len() * percent).div_ceil(100) - 1];
+        Some(Latency { p50: percentile(50), p99: percentile(99), max: percentile(100) })
+    }
+}
+
 impl Expectations {
-    fn of(session: &Session, spellings: &Spellings, verdicts: &[Verdict]) -> Expectations {
-        let expected = &session.scenario().expect;
-        let judge = |one: &Expectation| one.judge(session.panel(), session.clock());
-        let describe = |(index, expectation): (usize, &Expectation)| {
-            let verdict =
-                verdicts.iter().find(|verdict| verdict.property == expectation.property());
-            let actual = match verdict.and_then(|verdict| verdict.first.as_ref()) {
-                Some(first) => format!("at {}, {}", first.at, session.rename(&first.text)),
-                None => "this did not happen".to_owned(),
-            };
-            format!("{}: {actual}", spellings.quote_expectation(index, expectation))
-        };
-        let unmet = expected.iter().enumerate().filter(|(_, one)| judge(one) == Judgement::NotMet);
-        let doubt = |(index, one): (usize, &Expectation)| {
-            judge(one)
-                .doubt()
-                .map(|why| format!("{}: {why}", spellings.quote_expectation(index, one)))
-        };
-        let unjudged = expected.iter().enumerate().filter_map(doubt).collect();
-        Expectations { total: expected.len(), unmet: unmet.map(describe).collect(), unjudged }
+    /// Judges the scenario's `expect` entries.
+    fn of_scenario(session: &Session, spellings: &Spellings, verdicts: &[Verdict]) -> Expectations {
+        let expectations = &session.scenario().expect;
+        let mut unmet = Vec::new();
+        let mut unjudged = Vec::new();
+        for (index, expectation) in expectations.iter().enumerate() {
+            let quote = || spellings.quote_expectation(index, expectation);
+            let judgement = expectation.judge(session.panel(), session.clock());
+            if judgement == Judgement::NotMet {
+                let actual = describe_first_finding(session, verdicts, expectation.property());
+                unmet.push(format!("{}: {actual}", quote()));
+            }
+            if let Some(doubt) = judgement.missing_evidence() {
+                unjudged.push(format!("{}: {doubt}", quote()));
+            }
+        }
+        Expectations { total: expectations.len(), unmet, unjudged }
+    }
+
+    fn of_what_ifs(source: &Source) -> Expectations {
+        let unmet = source
+            .what_if
+            .iter()
+            .filter(|checked| !checked.is_met)
+            .map(|checked| source.spellings.quote_what_if(&checked.what_if))
+            .collect();
+        Expectations { total: source.what_if.len(), unmet, unjudged: Vec::new() }
+    }
+}
+
+/// Says when and how `property` was first violated, or that it was not.
+fn describe_first_finding(session: &Session, verdicts: &[Verdict], property: &str) -> String {
+    let verdict = verdicts.iter().find(|verdict| verdict.property == property);
+    match verdict.and_then(|verdict| verdict.first.as_ref()) {
+        Some(first) => format!("at {}, {}", first.at, session.rename(&first.text)),
+        None => "this did not happen".to_owned(),
     }
 }
 
@@ -289,7 +384,7 @@ impl TimelineEntry {
             at,
             text: text.into(),
             example: None,
-            history: Vec::new(),
+            evidence: Vec::new(),
         }
     }
 }

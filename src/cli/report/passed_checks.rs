@@ -1,10 +1,15 @@
 //! The guarantees that were not violated: those that passed, and those that the run did not test.
+//!
+//! Each oracle (a property checker) ends the run with a `Verdict`. Its severity says what kind of
+//! property it checks: `Breach` for an invariant, `Failure` for a guarantee about requests, and
+//! `Deviation` for a tolerated error, which is no guarantee.
+
+use itertools::Itertools;
 
 use super::Note;
 use super::collect_run_data::Request;
 use super::harmless_faults_and_errors::NAMED_MAX;
 use super::incident_section::ReportContext;
-use super::service_summary::Services;
 use crate::lab::service_levels::Recovery;
 use crate::oracles::errors::{agreement, leader_completeness, state_machine_safety, validity};
 use crate::oracles::failures::{
@@ -16,54 +21,83 @@ use crate::oracles::progress::{
 use crate::oracles::{Kind, Severity, State, Verdict, display_names};
 use crate::sim::Instant;
 
+/// The percentage of the run's last requests that must succeed to show a recovery.
+const RECOVERED_PERCENT: u64 = 90;
+
 impl ReportContext<'_> {
     /// Returns the report's `passed` and `not tested` lines, which list the guarantees that were
     /// not violated. If the run had no client requests, guarantees about requests are omitted.
-    pub fn check_notes(&self) -> impl Iterator<Item = Note> {
-        let held = self.run.verdicts.iter().filter(|verdict| {
-            let applies = verdict.grade != Severity::Failure || self.run.total() > 0;
-            applies
-                && !self.contradicts_summary(verdict)
-                && verdict.grade != Severity::Deviation
-                && verdict.state == State::Held
-                && verdict.count == 0
-        });
-        let (passed, untested): (Vec<&Verdict>, _) = held.partition(|one| self.is_tested(one));
-        let name =
-            |verdict: &&Verdict| display_names::for_property(verdict.property).guarantee.to_owned();
-        let (invariants, others): (Vec<&Verdict>, Vec<&Verdict>) =
-            passed.into_iter().partition(|verdict| verdict.grade == Severity::Breach);
-        let has_failed = self.run.count(|request| request.status.is_unanswered()) > 0;
-        let qualified = |verdict: &&Verdict| {
-            let is_partial = has_failed && verdict.property == latency_slo::KIND.property;
-            name(verdict) + if is_partial { " (answered requests only)" } else { "" }
-        };
-        let mut passed: Vec<String> = others.iter().map(qualified).collect();
+    pub fn check_notes(&self) -> Vec<Note> {
+        let (passed, untested): (Vec<&Verdict>, Vec<&Verdict>) = self
+            .run
+            .verdicts
+            .iter()
+            .filter(|verdict| self.is_listed(verdict))
+            .partition(|verdict| self.is_tested(verdict));
+
+        let mut notes = Vec::new();
+        if !passed.is_empty() {
+            notes.push(Note::new("passed", self.passed_names(&passed).join(", ")));
+        }
+        if !untested.is_empty() {
+            let names = untested.into_iter().map(guarantee_name).join(", ");
+            notes.push(Note::new("not tested", names));
+        }
+        notes
+    }
+
+    /// Returns whether a verdict is about a guarantee that applies to the run and was not violated.
+    fn is_listed(&self, verdict: &Verdict) -> bool {
+        let is_guarantee = verdict.grade != Severity::Deviation;
+        let applies = verdict.grade != Severity::Failure || self.run.total() > 0;
+        let has_held = verdict.state == State::Held && verdict.count == 0;
+        is_guarantee && applies && has_held && !self.contradicts_summary(verdict)
+    }
+
+    /// Names the guarantees that passed. Invariants come last, and are only counted if they are
+    /// many.
+    fn passed_names(&self, passed: &[&Verdict]) -> Vec<String> {
+        let has_unanswered = self.run.requests.iter().any(|request| request.status.is_unanswered());
+        let mut names = Vec::new();
+        let mut invariants = Vec::new();
+        for verdict in passed {
+            let name = guarantee_name(verdict);
+            if verdict.grade == Severity::Breach {
+                invariants.push(name.to_owned());
+            } else if has_unanswered && verdict.property == latency_slo::KIND.property {
+                names.push(format!("{name} (answered requests only)"));
+            } else {
+                names.push(name.to_owned());
+            }
+        }
+
         if invariants.len() > NAMED_MAX {
             let protocol = self.session.scenario().protocol.entry().display_name();
-            passed.push(format!("{} {protocol} invariants", invariants.len()));
+            names.push(format!("{} {protocol} invariants", invariants.len()));
         } else {
-            passed.extend(invariants.iter().map(name));
+            names.extend(invariants);
         }
-        let lines = [("passed", passed), ("not tested", untested.iter().map(name).collect())];
-        let lines = lines.into_iter().filter(|(_, names)| !names.is_empty());
-        lines.map(|(label, names)| Note::new(label, names.join(", ")))
+        names
     }
 
     /// Returns whether to omit a property from the report's passed checks, because listing it would
     /// contradict the summary. For example, the lenient built-in success rate check can pass even
     /// though the service graph missed its SLO.
     fn contradicts_summary(&self, verdict: &Verdict) -> bool {
-        let loose = [&windowed_slos::SERVED, &windowed_slos::WHOLE, &windowed_slos::SLOWDOWN_KIND];
-        let is_lasting = |it: &Services| it.levels.overall().recovery == Recovery::NotRecovered;
-        self.is_degraded_graph() && loose.iter().any(|kind| kind.property == verdict.property)
-            || verdict.property == metastable::KIND.property
-                && self.services.is_some_and(is_lasting)
+        if is_about(verdict, &[&metastable::KIND]) {
+            return self.services.is_some_and(|services| {
+                services.levels.overall().recovery == Recovery::NotRecovered
+            });
+        }
+        let lenient =
+            [&windowed_slos::SERVED, &windowed_slos::WHOLE, &windowed_slos::SLOWDOWN_KIND];
+        is_about(verdict, &lenient) && self.is_degraded_graph()
     }
 
-    /// Returns whether the run exercised the property at all.
+    /// Returns whether the run exercised the property at all. For example, agreement is not tested
+    /// if no node decided anything, and a failure detector's completeness is not tested without a
+    /// crash.
     fn is_tested(&self, verdict: &Verdict) -> bool {
-        let is = |kinds: &[&Kind]| kinds.iter().any(|kind| kind.property == verdict.property);
         let run = self.run;
         let about_decisions = [
             &agreement::KIND,
@@ -71,33 +105,46 @@ impl ReportContext<'_> {
             &state_machine_safety::KIND,
             &leader_completeness::KIND,
         ];
-        if is(&about_decisions) {
+        if is_about(verdict, &about_decisions) {
             run.has_decision
-        } else if is(&[&membership_completeness::KIND, &strong_completeness::KIND]) {
+        } else if is_about(verdict, &[&membership_completeness::KIND, &strong_completeness::KIND]) {
             run.has_crash
-        } else if is(&[&metastable::KIND]) {
+        } else if is_about(verdict, &[&metastable::KIND]) {
             self.has_recovered()
-        } else if is(&[&available::KIND, &windowed_slos::SERVED, &consensus_progress::KIND]) {
+        } else if is_about(
+            verdict,
+            &[&available::KIND, &windowed_slos::SERVED, &consensus_progress::KIND],
+        ) {
             !run.requests.is_empty()
-        } else if is(&[&linearizable::KIND, &regular_register::KIND]) {
-            run.requests.iter().any(|request| is_ok(request) && request.written().is_none())
+        } else if is_about(verdict, &[&linearizable::KIND, &regular_register::KIND]) {
+            // Only a successful read tests a consistency model.
+            run.requests.iter().any(|request| request.is_success() && request.written().is_none())
         } else {
-            verdict.grade != Severity::Failure || run.requests.iter().any(is_ok)
+            // Any other guarantee about requests needs one success. The rest need nothing.
+            verdict.grade != Severity::Failure || run.requests.iter().any(Request::is_success)
         }
     }
 
-    /// Returns whether a fault ended, and at least 90% of the run's last requests then succeeded.
+    /// Returns whether a fault ended, and nearly all of the run's last requests then succeeded. The
+    /// last requests are those within the scenario's liveness bound (`progress_within`) of the end.
     fn has_recovered(&self) -> bool {
-        let healed = self.run.faults.values().filter_map(|activity| activity.ended).min();
+        let Some(first_healed) = self.run.faults.values().filter_map(|fault| fault.ended).min()
+        else {
+            return false;
+        };
         let window = self.session.scenario().bounds.progress_within;
-        healed.is_some_and(|healed| {
-            let since = healed.max(Instant(self.run.end.0.saturating_sub(window.0)));
-            let ok = self.run.count(|request| request.ended >= since && is_ok(request));
-            ok > 0 && ok * 10 >= self.run.count(|request| request.ended >= since) * 9
-        })
+        let since = first_healed.max(Instant(self.run.end.0.saturating_sub(window.0)));
+
+        let ended = self.run.count(|request| request.ended >= since);
+        let succeeded = self.run.count(|request| request.ended >= since && request.is_success());
+        succeeded > 0 && succeeded * 100 >= ended * RECOVERED_PERCENT
     }
 }
 
-fn is_ok(request: &Request) -> bool {
-    request.success().is_some()
+fn is_about(verdict: &Verdict, kinds: &[&Kind]) -> bool {
+    kinds.iter().any(|kind| kind.property == verdict.property)
+}
+
+fn guarantee_name(verdict: &Verdict) -> &'static str {
+    display_names::for_property(verdict.property).guarantee
 }

@@ -1,10 +1,18 @@
 //! The summary of a service graph's run: which requests suffered, and by how much.
 //!
-//! Totals over the whole run would understate a short fault, and hide a rare kind of request.
+//! Totals over the whole run would understate a short fault, and hide a rare kind of request. So
+//! the summary looks for the period (during or after the faults) and the *request group* (a request
+//! type or a traffic source) in which the bad requests are concentrated.
+//!
+//! A `GroupServiceLevel`, or *level*, has the statistics of one group (or of all requests) before,
+//! during and after the faults. A *symptom* is the way in which a request is bad: it failed, got a
+//! partial response or was slow. `Recovery` is ordered from best to worst, so any value above
+//! `Unaffected` means that the faults harmed the group.
 
 use super::count_impact::ImpactUnit;
 use crate::cli::output::text_layout::percent;
 use crate::english;
+use crate::lab::Session;
 use crate::lab::assessment::Grade;
 use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, Recovery, RequestGroup, ServiceLevels, Stats, Status,
@@ -12,10 +20,20 @@ use crate::lab::service_levels::{
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::format_rounded;
 use crate::sim::Span;
-use crate::sim::collections::Sort;
 
 /// Maximum number of request groups or SLOs named in one summary line.
 const NAMED_MAX: usize = 3;
+/// A rate of bad requests is clearly higher than another if it exceeds it by this factor.
+const CLEARLY_HIGHER: f64 = 1.5;
+/// A latency is reported as having risen if it reached this percentage of its earlier value.
+const RISEN_PERCENT: u64 = 150;
+const DOUBLED_PERCENT: u64 = 200;
+/// The period after the faults is reported first if its rate of bad requests, or their number,
+/// exceeds that during the faults by this factor.
+const WORSE_AFTER_RATE_FACTOR: f64 = 3.0;
+const WORSE_AFTER_COUNT_FACTOR: u64 = 10;
+/// The percentage of all bad requests that one group must have to be singled out.
+const CONCENTRATED_PERCENT: u64 = 90;
 
 /// The service levels of a run and the verdict on its objectives.
 #[derive(Debug)]
@@ -23,15 +41,18 @@ pub struct Services {
     pub levels: ServiceLevels,
     pub slo: Vec<ObjectiveResult>,
     /// The number of faults, masked ones included. "During" covers the periods of them all.
-    pub faults: usize,
+    pub fault_count: usize,
 }
 
 /// Selects the requests that a summary sentence counts, by period (such as during the fault) and by
 /// symptom (such as failure).
 #[derive(Clone, Copy)]
 struct RequestFilter {
+    /// The period as the end of a sentence, with a leading space. Empty for the whole run.
     period: &'static str,
+    /// Picks the period's statistics from a level.
     stats: fn(&GroupServiceLevel) -> Stats,
+    /// Counts the requests with the symptom.
     count_bad: fn(&Stats) -> u64,
 }
 
@@ -40,12 +61,16 @@ impl RequestFilter {
         (self.count_bad)(&(self.stats)(level))
     }
 
+    fn total(self, level: &GroupServiceLevel) -> u64 {
+        (self.stats)(level).requests
+    }
+
     fn rate(self, level: &GroupServiceLevel) -> f64 {
-        self.count(level) as f64 / (self.stats)(level).requests.max(1) as f64
+        self.count(level) as f64 / self.total(level).max(1) as f64
     }
 
     fn percent(self, level: &GroupServiceLevel) -> String {
-        match percent(self.count(level), (self.stats)(level).requests) {
+        match percent(self.count(level), self.total(level)) {
             0 => "under 1%".to_owned(),
             percent => format!("{percent}%"),
         }
@@ -53,22 +78,28 @@ impl RequestFilter {
 }
 
 impl Services {
-    /// Describes the harm behind the first message queue that has any.
+    /// Returns `None` for a cluster without SLOs.
+    pub fn of(session: &Session, fault_count: usize) -> Option<Services> {
+        let levels = match session.service_levels() {
+            Some(recorder) => recorder.levels(session.clock()),
+            None => session.slo_levels()?,
+        };
+        let slo = levels.check_objectives(&session.scenario().slo);
+        Some(Services { levels, slo, fault_count })
+    }
+
+    /// Describes the first message queue that dropped or delayed messages, if any did.
     pub fn queue_harm(&self) -> Option<String> {
-        let queue = self.levels.queues.iter().find(|it| it.is_harmed())?;
+        let queue = self.levels.queues.iter().find(|queue| queue.is_harmed())?;
         let name = &queue.name;
-        Some(match queue.delay.filter(|_| queue.dead_letters == 0) {
-            Some((from, to)) => {
-                let [from, to] = [from, to].map(format_rounded);
-                format!("The p99 age of messages in {name} rose from {from} to {to}")
-            }
-            None => {
-                format!(
-                    "The queue {name} dropped {}",
-                    english::count(queue.dead_letters, "message")
-                )
-            }
-        })
+        // A dead letter is a message that the queue dropped. Report a delay only if there are none.
+        if queue.dead_letters == 0
+            && let Some(rise) = queue.delay
+        {
+            let [from, to] = [rise.before_fault, rise.since_fault].map(format_rounded);
+            return Some(format!("The p99 age of messages in {name} rose from {from} to {to}"));
+        }
+        Some(format!("The queue {name} dropped {}", english::count(queue.dead_letters, "message")))
     }
 
     pub fn has_unjudged_slo(&self) -> bool {
@@ -88,32 +119,39 @@ impl Services {
     /// frequent than before the faults, if any. `count_bad` counts the bad requests, such as failed
     /// ones.
     fn degraded_period(&self, count_bad: fn(&Stats) -> u64) -> Option<RequestFilter> {
-        let [during, after] = match self.faults {
-            1 => [" during the fault", " after the fault"],
-            _ => [" during the faults", " after a fault"],
+        let is_one_fault = self.fault_count == 1;
+        let before = RequestFilter { period: "", stats: |level| level.before, count_bad };
+        let during = RequestFilter {
+            period: if is_one_fault { " during the fault" } else { " during the faults" },
+            stats: |level| level.during,
+            count_bad,
         };
-        let before = RequestFilter { period: "", stats: |it| it.before, count_bad };
-        let during = RequestFilter { period: during, stats: |it| it.during, count_bad };
-        let after = RequestFilter { period: after, stats: |it| it.after, count_bad };
-        let affected =
-            || self.levels.levels.iter().filter(|it| it.recovery != Recovery::Unaffected);
-        let rose =
-            |scope: &RequestFilter| affected().any(|it| scope.rate(it) > 1.5 * before.rate(it));
+        let after = RequestFilter {
+            period: if is_one_fault { " after the fault" } else { " after a fault" },
+            stats: |level| level.after,
+            count_bad,
+        };
+
         // A short fault can trigger a lasting outage. So if many more requests are bad after the
         // fault than during it, report the period after the fault.
-        let worst = |scope: RequestFilter| affected().map(|it| scope.rate(it)).fold(0.0, f64::max);
         let all = self.levels.overall();
-        let is_worse_after =
-            worst(after) > 3.0 * worst(during) || after.count(all) > 10 * during.count(all);
-        if is_worse_after { [after, during] } else { [during, after] }.into_iter().find(rose)
+        let is_worse_after = self.worst_rate(after)
+            > WORSE_AFTER_RATE_FACTOR * self.worst_rate(during)
+            || after.count(all) > WORSE_AFTER_COUNT_FACTOR * during.count(all);
+        let candidates = if is_worse_after { [after, during] } else { [during, after] };
+
+        candidates.into_iter().find(|candidate| {
+            self.affected_groups()
+                .any(|level| candidate.rate(level) > CLEARLY_HIGHER * before.rate(level))
+        })
     }
 
-    fn scope(&self, count_bad: fn(&Stats) -> u64) -> RequestFilter {
-        self.degraded_period(count_bad).unwrap_or(RequestFilter {
-            period: "",
-            stats: |it| it.whole_run,
-            count_bad,
-        })
+    fn affected_groups(&self) -> impl Iterator<Item = &GroupServiceLevel> {
+        self.levels.levels.iter().filter(|level| level.recovery != Recovery::Unaffected)
+    }
+
+    fn worst_rate(&self, filter: RequestFilter) -> f64 {
+        self.affected_groups().map(|level| filter.rate(level)).fold(0.0, f64::max)
     }
 
     /// Selects the symptom for the summary line, taking the first of these that applies:
@@ -123,138 +161,199 @@ impl Services {
     /// 3. The worst symptom that a fault made more frequent.
     /// 4. The worst symptom that occurred at all.
     pub fn symptom(&self, grade: Grade, violated: Option<ImpactUnit>) -> Option<ImpactUnit> {
-        let total = self.levels.overall().whole_run;
-        let candidates = [
-            (grade == Grade::Unavailable, Some(ImpactUnit::FailedRequest)),
-            (true, violated),
-            (self.degraded_period(Stats::failed).is_some(), Some(ImpactUnit::FailedRequest)),
-            (self.degraded_period(|it| it.partial).is_some(), Some(ImpactUnit::PartialResponse)),
-            (self.is_affected(), Some(ImpactUnit::SlowRequest)),
-            (total.failed() > 0, Some(ImpactUnit::FailedRequest)),
-            (total.partial > 0, Some(ImpactUnit::PartialResponse)),
-        ];
-        candidates.into_iter().find_map(|(applies, unit)| unit.filter(|_| applies))
+        let whole_run = self.levels.overall().whole_run;
+        if grade == Grade::Unavailable {
+            Some(ImpactUnit::FailedRequest)
+        } else if violated.is_some() {
+            violated
+        } else if self.degraded_period(Stats::failed).is_some() {
+            Some(ImpactUnit::FailedRequest)
+        } else if self.degraded_period(count_partial).is_some() {
+            Some(ImpactUnit::PartialResponse)
+        } else if self.is_affected() {
+            Some(ImpactUnit::SlowRequest)
+        } else if whole_run.failed() > 0 {
+            Some(ImpactUnit::FailedRequest)
+        } else if whole_run.partial > 0 {
+            Some(ImpactUnit::PartialResponse)
+        } else {
+            None
+        }
     }
 
     /// Returns several wordings of a sentence that says how many requests had `symptom`, or how
     /// slow they were, longest first. Empty unless the symptom is failed, partial or slow requests.
     pub fn effect_sentences(&self, symptom: ImpactUnit) -> Vec<String> {
-        let (scope, verb) = match symptom {
-            ImpactUnit::FailedRequest => (self.scope(Stats::failed), "failed"),
-            ImpactUnit::PartialResponse => (self.scope(|it| it.partial), "got a partial response"),
-            ImpactUnit::SlowRequest => return self.slowdown_sentences().unwrap_or_default(),
-            _ => return Vec::new(),
-        };
-        let level = self.worst_affected(scope);
-        let (bad, all) = (
-            english::thousands(scope.count(level)),
-            english::thousands((scope.stats)(level).requests),
-        );
-        let (requests, period, share) =
-            (text::group_name(level), scope.period, scope.percent(level));
+        match symptom {
+            ImpactUnit::FailedRequest => self.count_sentences(Stats::failed, "failed"),
+            ImpactUnit::PartialResponse => {
+                self.count_sentences(count_partial, "got a partial response")
+            }
+            ImpactUnit::SlowRequest => self.slowdown_sentences(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns a long and a short sentence that say how many requests were bad.
+    fn count_sentences(&self, count_bad: fn(&Stats) -> u64, verb: &str) -> Vec<String> {
+        let whole_run = RequestFilter { period: "", stats: |level| level.whole_run, count_bad };
+        let filter = self.degraded_period(count_bad).unwrap_or(whole_run);
+        let level = self.worst_affected(filter);
+
+        let bad = english::thousands(filter.count(level));
+        let total = english::thousands(filter.total(level));
+        let requests = text::group_name(level);
+        let period = filter.period;
+        let share = filter.percent(level);
         vec![
-            format!("{bad} of {all} {requests} {verb}{period} ({share})"),
+            format!("{bad} of {total} {requests} {verb}{period} ({share})"),
             english::capitalised(&format!("{share} of {requests} {verb}{period}")),
         ]
     }
 
     /// Returns the request type or traffic source in which the bad requests are concentrated. It
-    /// must have at least 90% of them, and over 1.5 times the overall rate of bad requests. If
-    /// there is no such group, returns the service level of all requests.
-    fn worst_affected(&self, scope: RequestFilter) -> &GroupServiceLevel {
+    /// must have nearly all of them, and a clearly higher rate than all requests together. If there
+    /// is no such group, returns the service level of all requests.
+    fn worst_affected(&self, filter: RequestFilter) -> &GroupServiceLevel {
         let all = self.levels.overall();
-        let stands_out = |level: &&GroupServiceLevel| {
-            scope.count(level) * 10 >= scope.count(all) * 9
-                && scope.rate(level) > 1.5 * scope.rate(all)
-        };
-        let groups = self.levels.breakdown().filter(stands_out);
-        groups.max_by(|a, b| scope.rate(a).total_cmp(&scope.rate(b))).unwrap_or(all)
+        self.levels
+            .breakdown()
+            .filter(|level| filter.count(level) * 100 >= filter.count(all) * CONCENTRATED_PERCENT)
+            .filter(|level| filter.rate(level) > CLEARLY_HIGHER * filter.rate(all))
+            .max_by(|a, b| filter.rate(a).total_cmp(&filter.rate(b)))
+            .unwrap_or(all)
     }
 
-    /// Returns alternative sentences about the rise in latency, longest first. They describe all
-    /// requests if the overall median at least doubled, and otherwise the worst-hit request type or
-    /// traffic source.
-    fn slowdown_sentences(&self) -> Option<Vec<String>> {
-        let factor = |before: Option<Span>, during: Option<Span>| {
-            before.zip(during).map_or(0, |(before, during)| during.0 * 100 / before.0.max(1))
-        };
+    /// Returns alternative sentences about the rise in latency, longest first. Empty if it did not
+    /// rise clearly.
+    fn slowdown_sentences(&self) -> Vec<String> {
+        let level = self.most_slowed();
+        let rise = describe_rise(level, "p50", |stats| stats.p50)
+            .or_else(|| describe_rise(level, "p99", |stats| stats.p99));
+        let Some(short) = rise else { return Vec::new() };
+        let faults = if self.fault_count > 1 { "faults" } else { "fault" };
+        let full = format!("{short} during the {faults}");
+
+        if self.levels.overall().whole_run.failed() == 0 {
+            vec![format!("{full}; none failed"), full, short]
+        } else {
+            vec![full, short]
+        }
+    }
+
+    /// Returns the service level of all requests if their median latency at least doubled, and
+    /// otherwise that of the request group whose p99 latency rose most.
+    fn most_slowed(&self) -> &GroupServiceLevel {
         let all = self.levels.overall();
-        let groups = self.levels.breakdown().filter(|it| it.recovery > Recovery::Unaffected);
-        let worst = groups.max_by_key(|it| factor(it.before.p99, it.during.p99));
-        let level = worst.filter(|_| factor(all.before.p50, all.during.p50) < 200).unwrap_or(all);
-        let (before, during) = (level.before, level.during);
-        let rise = |name: &str, before: Option<Span>, during: Option<Span>| {
-            let (from, to) = before.zip(during).filter(|_| factor(before, during) >= 150)?;
-            let (requests, from, to) =
-                (text::group_name(level), format_rounded(from), format_rounded(to));
-            let of = if level.group == RequestGroup::All {
-                String::new()
-            } else {
-                format!(" of {requests}")
-            };
-            Some(format!("{name} latency{of} rose from {from} to {to}"))
-        };
-        let short = rise("p50", before.p50, during.p50).or(rise("p99", before.p99, during.p99))?;
-        let full = format!("{short} during the fault{}", if self.faults > 1 { "s" } else { "" });
-        let none_failed = (all.whole_run.failed() == 0).then(|| format!("{full}; none failed"));
-        Some(none_failed.into_iter().chain([full, short]).collect())
+        if percent_of_before(all.before.p50, all.during.p50) >= DOUBLED_PERCENT {
+            return all;
+        }
+        self.levels
+            .breakdown()
+            .filter(|level| level.recovery > Recovery::Unaffected)
+            .max_by_key(|level| percent_of_before(level.before.p99, level.during.p99))
+            .unwrap_or(all)
     }
 
     /// Returns the summary's detail lines: failure rates per request group, a late recovery, and
     /// unmet SLOs.
     pub fn details(&self) -> Vec<String> {
-        let has_ended = self.levels.faults.last().is_some_and(|period| period.end.is_some());
-        let recovery = match self.levels.overall().recovery {
-            Recovery::NotRecovered if has_ended => Some(
-                "Not recovered by the end of the run, although the fault had ended.".to_owned(),
-            ),
-            Recovery::Unconfirmed => {
-                Some("Too few requests followed the fault to show a full recovery.".to_owned())
-            }
-            Recovery::AfterFault(time) if time >= Span::secs(1) && self.levels.faults.len() > 1 => {
-                Some(format!(
-                    "The slowest recovery took {} after a fault ended.",
-                    text::seconds(time)
-                ))
-            }
-            late @ Recovery::AfterFault(time) if time >= Span::secs(1) => {
-                Some(english::sentence(&text::recovery(late)))
-            }
-            _ => None,
-        };
-        [self.failure_rates(), recovery, self.unmet_objectives()].into_iter().flatten().collect()
-    }
-
-    pub fn unmet_objectives(&self) -> Option<String> {
-        let unmet: Vec<String> =
-            self.slo.iter().filter(|it| !it.is_met()).map(text::describe_objective).collect();
-        (!unmet.is_empty()).then(|| {
-            let total = english::count(self.slo.len(), "SLO");
-            format!("{} of {total} not met: {}.", unmet.len(), first_few(unmet))
-        })
+        let lines = [self.failure_rates(), self.late_recovery(), self.unmet_objectives()];
+        lines.into_iter().flatten().collect()
     }
 
     /// Lists the failure rate of each request type and traffic source, unless the summary line
     /// already singles one out.
     fn failure_rates(&self) -> Option<String> {
-        let scope = self
-            .degraded_period(Stats::failed)
-            .filter(|it| self.worst_affected(*it).group == RequestGroup::All)?;
+        let failed = self.degraded_period(Stats::failed)?;
+        if self.worst_affected(failed).group != RequestGroup::All {
+            return None;
+        }
         let mut groups: Vec<&GroupServiceLevel> =
-            self.levels.breakdown().filter(|it| scope.count(it) > 0).collect();
-        groups.order_by(|a, b| scope.rate(b).total_cmp(&scope.rate(a)));
-        let rate = |level: &&GroupServiceLevel| {
-            format!("{} of {}", scope.percent(level), text::group_name(level))
-        };
-        let rates: Vec<String> = groups.iter().map(rate).collect();
-        (!rates.is_empty()).then(|| format!("Failed{}: {}.", scope.period, first_few(rates)))
+            self.levels.breakdown().filter(|level| failed.count(level) > 0).collect();
+        if groups.is_empty() {
+            return None;
+        }
+
+        groups.sort_by(|a, b| failed.rate(b).total_cmp(&failed.rate(a)));
+        let rates = groups
+            .into_iter()
+            .map(|level| format!("{} of {}", failed.percent(level), text::group_name(level)))
+            .collect();
+        Some(format!("Failed{}: {}.", failed.period, first_few(rates)))
+    }
+
+    /// Describes a recovery that took a second or more, or that the run does not show.
+    fn late_recovery(&self) -> Option<String> {
+        let has_fault_ended = self.levels.faults.last().is_some_and(|period| period.end.is_some());
+        let recovery = self.levels.overall().recovery;
+        Some(match recovery {
+            Recovery::NotRecovered if has_fault_ended => {
+                "Not recovered by the end of the run, although the fault had ended.".to_owned()
+            }
+            Recovery::Unconfirmed => {
+                "Too few requests followed the fault to show a full recovery.".to_owned()
+            }
+            Recovery::AfterFault(time) if time < Span::secs(1) => return None,
+            Recovery::AfterFault(time) if self.levels.faults.len() > 1 => {
+                format!("The slowest recovery took {} after a fault ended.", text::seconds(time))
+            }
+            Recovery::AfterFault(_) => english::sentence(&text::recovery(recovery)),
+            _ => return None,
+        })
+    }
+
+    pub fn unmet_objectives(&self) -> Option<String> {
+        let unmet: Vec<String> =
+            self.slo.iter().filter(|slo| !slo.is_met()).map(text::describe_objective).collect();
+        if unmet.is_empty() {
+            return None;
+        }
+        let total = english::count(self.slo.len(), "SLO");
+        Some(format!("{} of {total} not met: {}.", unmet.len(), first_few(unmet)))
     }
 }
 
+fn count_partial(stats: &Stats) -> u64 {
+    stats.partial
+}
+
+/// Says how a percentile of a group's latency rose during the faults, if it rose clearly.
+fn describe_rise(
+    level: &GroupServiceLevel,
+    name: &str,
+    percentile: fn(&Stats) -> Option<Span>,
+) -> Option<String> {
+    let before = percentile(&level.before);
+    let during = percentile(&level.during);
+    if percent_of_before(before, during) < RISEN_PERCENT {
+        return None;
+    }
+
+    let from = format_rounded(before?);
+    let to = format_rounded(during?);
+    Some(if level.group == RequestGroup::All {
+        format!("{name} latency rose from {from} to {to}")
+    } else {
+        format!("{name} latency of {} rose from {from} to {to}", text::group_name(level))
+    })
+}
+
+/// Returns the latency `during` the faults as a percentage of that `before`, or 0 if one is
+/// unknown.
+fn percent_of_before(before: Option<Span>, during: Option<Span>) -> u64 {
+    match (before, during) {
+        (Some(before), Some(during)) => during.0 * 100 / before.0.max(1),
+        _ => 0,
+    }
+}
+
+/// Joins the first `NAMED_MAX` items, and says how many more there are.
 fn first_few(mut items: Vec<String>) -> String {
     if items.len() > NAMED_MAX {
         let more = items.len() - NAMED_MAX;
-        items.splice(NAMED_MAX.., [format!("and {more} more")]);
+        items.truncate(NAMED_MAX);
+        items.push(format!("and {more} more"));
     }
     items.join(", ")
 }

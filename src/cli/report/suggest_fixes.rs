@@ -1,14 +1,19 @@
 //! The fixes that the report suggests for an incident.
+//!
+//! Cause analysis has already rerun the scenario with many configuration changes (the `Remedies`),
+//! and ranked those that help for each causal chain. This module picks a few for the report.
+//!
+//! An *incident* is a group of violations with a common cause. Each of its *causal chains* leads
+//! from the faults to one violation, and the first chain is about the worst.
 
 use std::collections::BTreeSet;
 
 use super::group_violations::ViolationGroup;
 use super::{Fix, Note};
+use crate::causes::Remedies;
 use crate::causes::counterfactual::confirm_remedy::{Fix as ConfirmedFix, Grade};
-use crate::causes::{Chain, Remedies};
 use crate::lab::Change;
 use crate::oracles::client_harm::Harm;
-use crate::sim::collections::Sort;
 
 /// Maximum number of fixes per incident.
 const FIXES_MAX: usize = 3;
@@ -18,56 +23,73 @@ const FIXES_MAX: usize = 3;
 pub struct FixSelector<'a> {
     remedies: &'a Remedies,
     /// Whether `--set` can change this run. It cannot change a replay.
-    settable: bool,
+    is_settable: bool,
     /// The changes already suggested, so that none is suggested twice.
     suggested: BTreeSet<Change>,
 }
 
 impl<'a> FixSelector<'a> {
-    pub fn new(remedies: &'a Remedies, settable: bool) -> FixSelector<'a> {
-        FixSelector { remedies, settable, suggested: BTreeSet::new() }
+    pub fn new(remedies: &'a Remedies, is_settable: bool) -> FixSelector<'a> {
+        FixSelector { remedies, is_settable, suggested: BTreeSet::new() }
     }
 
-    /// Returns two things for an incident: a note on the latent condition that let it happen, if
-    /// any, and the suggested fixes, best first.
-    pub fn fixes(&mut self, incident: &ViolationGroup) -> (Option<Note>, Vec<Fix>) {
-        let (remedies, scenario) = (self.remedies, self.remedies.scenario());
-        let worst = incident.chains.first().filter(|_| incident.is_safety());
-        let latent = worst.and_then(|chain| remedies.dormant(chain, &remedies.of(chain)).pop());
-        // Suggest the best fix of every causal chain first, then the second best of each, and so
-        // on. Skip a chain about a milder request symptom than the incident's worst: a fix for slow
-        // requests does not fix an outage.
-        let worst = incident.chains.first().and_then(|chain| Harm::of(&chain.finding));
-        let matters = |chain: &&&Chain| {
-            Harm::of(&chain.finding).is_some_and(|it| !it.is_per_request() || Some(it) == worst)
-        };
-        let ranked = incident
-            .chains
-            .iter()
-            .filter(matters)
-            .flat_map(|it| remedies.fixes(it).into_iter().enumerate());
-        let mut ranked: Vec<_> = ranked.collect();
-        ranked.order_by_key(|(rank, fix)| (fix.grade == Grade::Unsafe, *rank));
-        let mut new: Vec<ConfirmedFix> = Vec::new();
-        for (_, fix) in ranked {
-            let is_repeat = new.iter().any(|other| other.change == fix.change);
+    /// Returns a note on the latent condition behind a safety violation, if there is one: something
+    /// that the scenario lacks and that would have prevented the violation.
+    pub fn latent_condition(&self, incident: &ViolationGroup) -> Option<Note> {
+        if !incident.is_safety() {
+            return None;
+        }
+        let chain = incident.chains.first()?;
+        let condition = self.remedies.dormant(chain, &self.remedies.of(chain)).pop()?;
+        Some(Note::new("latent", condition))
+    }
+
+    /// Returns the fixes to suggest for an incident, best first.
+    pub fn select(&mut self, incident: &ViolationGroup) -> Vec<Fix> {
+        let mut candidates: Vec<ConfirmedFix> = Vec::new();
+        for fix in self.ranked_fixes(incident) {
+            let is_repeat = candidates.iter().any(|other| other.change == fix.change);
             if !is_repeat && !self.suggested.contains(&fix.change) {
-                new.push(fix);
+                candidates.push(fix);
             }
         }
-        let new = ConfirmedFix::keep_best(new, FIXES_MAX);
-        self.suggested.extend(new.iter().map(|fix| fix.change.clone()));
-        let fixes = new.into_iter().map(|fix| {
-            let arguments = fix.arguments(scenario).filter(|_| self.settable);
-            let setting = arguments.unwrap_or_else(|| fix.change.to_string());
-            Fix {
-                label: fix.label(),
-                setting,
-                effect: fix.describe_effect(),
-                change: fix.change.clone(),
-                is_standard: fix.is_standard,
+
+        let best = ConfirmedFix::keep_best(candidates, FIXES_MAX);
+        self.suggested.extend(best.iter().map(|fix| fix.change.clone()));
+        best.iter().map(|fix| self.describe(fix)).collect()
+    }
+
+    /// Lists the best fix of every causal chain, then the second best of each, and so on. Unsafe
+    /// fixes come last.
+    fn ranked_fixes(&self, incident: &ViolationGroup) -> Vec<ConfirmedFix> {
+        let worst_harm = incident.chains.first().and_then(|chain| Harm::of(&chain.finding));
+        let mut ranked = Vec::new();
+        for chain in &incident.chains {
+            let Some(harm) = Harm::of(&chain.finding) else { continue };
+            // Skip a chain about a milder request symptom than the incident's worst: a fix for slow
+            // requests does not fix an outage.
+            if harm.is_per_request() && Some(harm) != worst_harm {
+                continue;
             }
-        });
-        (latent.map(|text| Note::new("latent", text)), fixes.collect())
+            ranked.extend(self.remedies.fixes(chain).into_iter().enumerate());
+        }
+
+        ranked.sort_by_key(|(rank, fix)| (fix.grade == Grade::Unsafe, *rank));
+        ranked.into_iter().map(|(_, fix)| fix).collect()
+    }
+
+    /// Words a fix for the report, as `--set` arguments if the user can apply it that way.
+    fn describe(&self, fix: &ConfirmedFix) -> Fix {
+        let setting = match fix.arguments(self.remedies.scenario()) {
+            Some(arguments) if self.is_settable => arguments,
+            _ => fix.change.to_string(),
+        };
+        Fix {
+            label: fix.label(),
+            setting,
+            effect: fix.describe_effect(),
+            change: fix.change.clone(),
+            is_standard: fix.is_standard,
+        }
     }
 }

@@ -63,7 +63,9 @@ fn results_survive_a_kill_and_two_instances_and_leave_lessons_alone() {
     let due = review();
     // Both instances have read the file before either saves.
     let mut both = ["4", "7"].map(|case| start(&["oncall", case]));
-    both.iter().for_each(|pty| pty.wait_text("What is wrong with"));
+    for pty in &both {
+        pty.wait_text("What is wrong with");
+    }
     for (pty, played) in both.iter_mut().zip(1..) {
         pty.send("0");
         pty.wait_text("You say: false alarm");

@@ -179,7 +179,9 @@ fn assert_monotonic(scenario: &Scenario, seed: u64) -> bool {
     let (mut trial, mut mattered) = (Trial::new(scenario, seed, TraceLevel::Milestones), false);
     for now in (0..=scenario.until.0).step_by(500_000).map(Instant) {
         trial.run(now, |record, _| {
-            sets.iter_mut().for_each(|set| set.observe(record, &mut Vec::new()));
+            for set in &mut sets {
+                set.observe(record, &mut Vec::new());
+            }
             ControlFlow::Continue(())
         });
         let verdicts = sets.each_ref().map(|set| set.verdicts(now));

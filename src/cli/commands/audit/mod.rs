@@ -1,4 +1,11 @@
 //! `faultlab audit`: tries every single fault on every service of a service graph.
+//!
+//! It first ranks the faults by their harm, with one run and one report row for each. It then
+//! searches for changes of settings that meet the SLO despite each fault.
+//!
+//! A *service graph* is a scenario of services that call each other. The *baseline* is its run
+//! without a fault. [`run`] prints the report, whereas [`start`] serves `--open`, which shows the
+//! run of one row in the lab.
 
 mod findings_text;
 mod json;
@@ -11,7 +18,8 @@ use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::paragraph;
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, resolve_run_argument,
+    CliError, Result, core_count, exit_code, launch_tui, print, print_error, print_json_line,
+    resolve_run_argument,
 };
 use crate::english;
 use crate::experiments::audit::{
@@ -22,9 +30,9 @@ use crate::lab::replay::MOVES_MAX;
 use crate::sim::{Rate, Span};
 use crate::tui::screen_context::startup_options::Start;
 
-/// An audit that is expected to take longer than this says so.
+/// If an audit is expected to take longer than this, it first prints an estimate.
 const QUIET_SECONDS_MAX: f64 = 20.0;
-/// How many times as long as its ranking an audit typically takes with its fixes.
+/// The typical number of runs for each fault, including the search for a fix. Ranking takes one.
 const RUNS_PER_FAULT: f64 = 20.0;
 
 /// The arguments of `audit`.
@@ -61,7 +69,7 @@ pub struct Args {
     #[arg(long, value_name = "ROW", conflicts_with = "json")]
     pub open: Option<String>,
     #[command(flatten)]
-    pub look: launch_tui::DisplayOptions,
+    pub display: launch_tui::DisplayOptions,
 }
 
 fn parse_duration(text: &str) -> std::result::Result<Span, String> {
@@ -73,15 +81,23 @@ fn parse_slowdown(text: &str) -> std::result::Result<Span, String> {
 }
 
 fn parse_span_within(text: &str, min: Span, max: Span) -> std::result::Result<Span, String> {
-    let span = Some(Span::parse(text)?).filter(|span| (min..=max).contains(span));
-    span.ok_or_else(|| format!("expected a duration from {min} to {max}"))
+    let span = Span::parse(text)?;
+    if !(min..=max).contains(&span) {
+        return Err(format!("expected a duration from {min} to {max}"));
+    }
+    Ok(span)
 }
 
+/// Parses a percentage such as `25%`, or a fraction such as `0.25`.
 fn parse_error_rate(text: &str) -> std::result::Result<Rate, String> {
-    let (number, whole) = text.strip_suffix('%').map_or((text, 1.0), |percent| (percent, 100.0));
-    let rate = number.parse().ok().and_then(|number: f64| Rate::from_share(number / whole).ok());
+    let share = match text.strip_suffix('%') {
+        Some(percent) => percent.parse::<f64>().map(|percent| percent / 100.0),
+        None => text.parse(),
+    };
+    let rate = share.ok().and_then(|share| Rate::from_share(share).ok());
+    // A bare `1` is the fraction 100%, but the user may have meant 1%.
     if rate == Some(Rate::ALWAYS) && !text.ends_with('%') {
-        crate::cli::print_error(&format_args!(
+        print_error(&format_args!(
             "warning: `--error-rate {text}` means 100%; write `1%` for one request in a hundred\n"
         ));
     }
@@ -89,126 +105,136 @@ fn parse_error_rate(text: &str) -> std::result::Result<Rate, String> {
     rate.filter(|rate| *rate > Rate::NEVER).ok_or_else(|| expected.to_owned())
 }
 
+/// An audit that has run its baseline, and is ready to inject faults.
+struct PreparedAudit {
+    scenario_name: String,
+    audit: Audit,
+    faults: Vec<Fault>,
+}
+
 /// Injects each single fault into the service graph, searches for fixes and prints the report.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let began = Instant::now();
-    let (name, audit, faults) = prepare(args)?;
-    announce(began.elapsed(), faults.len(), !args.no_fixes);
+    let PreparedAudit { scenario_name, audit, faults } = prepare(args)?;
+    let searches_fixes = !args.no_fixes;
+    print_estimate_if_slow(began.elapsed(), faults.len(), searches_fixes);
+
     let mut rows = rank(args, &audit, &faults)?;
+    // Print the ranking now, because the search for fixes takes much longer.
     if !args.json {
         print(text::ranking(&audit, &rows))?;
     }
-    if !args.no_fixes {
+    if searches_fixes {
         set_task("Searching for fixes");
-        audit.find_fixes(&mut rows, threads());
+        audit.find_fixes(&mut rows, core_count());
     }
+
     let is_met = audit.verdict(&rows) == Verdict::Met;
     if args.json {
-        print_json_line(&json::report(&name, &audit, &rows, is_met))?;
+        print_json_line(&json::report(&scenario_name, &audit, &rows, is_met))?;
     } else {
         print(text::conclusions(&audit, &rows))?;
     }
-    Ok(if is_met { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+    Ok(exit_code(is_met))
 }
 
-/// Says how long a long audit will take. `run` is the time that the run without a fault took.
-fn announce(run: Duration, faults: usize, has_fixes: bool) {
-    let ranking = run.as_secs_f64() * faults.div_ceil(threads()) as f64;
-    let all = ranking * if has_fixes { RUNS_PER_FAULT } else { 1.0 };
-    if all > QUIET_SECONDS_MAX {
-        let time = |seconds: f64| {
-            if seconds < 120.0 {
-                format!("{seconds:.0} s")
-            } else {
-                format!("{:.0} min", seconds / 60.0)
-            }
-        };
-        let fixes = format!(
-            ", and the search for fixes roughly {}; --no-fixes skips that",
-            time(all - ranking)
-        );
-        let note = format!(
-            "note: the faults will take about {}{}",
-            time(ranking.max(1.0)),
-            if has_fixes { &fixes } else { "" }
-        );
-        crate::cli::print_error(&paragraph(&note));
+/// Says how long a long audit will take. `baseline` is the time that the run without a fault took.
+fn print_estimate_if_slow(baseline: Duration, fault_count: usize, searches_fixes: bool) {
+    // Assume that each fault's run takes as long as the baseline, with one run per core at a time.
+    let ranking_seconds = baseline.as_secs_f64() * fault_count.div_ceil(core_count()) as f64;
+    let total_seconds =
+        if searches_fixes { ranking_seconds * RUNS_PER_FAULT } else { ranking_seconds };
+    if total_seconds <= QUIET_SECONDS_MAX {
+        return;
     }
+
+    let ranking = format_estimate(ranking_seconds.max(1.0));
+    let fixes = if searches_fixes {
+        let search = format_estimate(total_seconds - ranking_seconds);
+        format!(", and the search for fixes roughly {search}; --no-fixes skips that")
+    } else {
+        String::new()
+    };
+    print_error(&paragraph(&format!("note: the faults will take about {ranking}{fixes}")));
+}
+
+fn format_estimate(seconds: f64) -> String {
+    if seconds < 120.0 { format!("{seconds:.0} s") } else { format!("{:.0} min", seconds / 60.0) }
 }
 
 /// Builds the run that `--open` selects: the graph with the fault of one report row. If `row` is a
 /// number, all faults are run first, because rows are numbered by harm.
 pub fn start(args: &Args, row: &str) -> Result<Start> {
-    let (name, audit, faults) = prepare(args)?;
+    let PreparedAudit { scenario_name, audit, faults } = prepare(args)?;
     let fault = match row.parse::<usize>() {
-        Ok(number @ 1..) if number <= faults.len() => {
+        Ok(number) if (1..=faults.len()).contains(&number) => {
             rank(args, &audit, &faults)?[number - 1].fault
         }
         Ok(_) => {
-            let message = format!("there is no row {row}; expected 1 to {}", faults.len());
-            return Err(CliError::from(format!("--open: {message}")));
+            let message = format!("--open: there is no row {row}; expected 1 to {}", faults.len());
+            return Err(CliError::from(message));
         }
-        Err(_) => {
-            let ids: Vec<String> = faults.iter().map(|fault| fault_id(&audit, *fault)).collect();
-            let expected = format!("a row number, or SERVICE:FAULT such as `{}`", ids[0]);
-            let known: Vec<&str> = ids.iter().map(String::as_str).collect();
-            let unknown = || name_lookup::unknown("row", row, &expected, &known);
-            faults[known.iter().position(|id| *id == row).ok_or_else(unknown)?]
-        }
+        Err(_) => find_fault_by_id(&audit, &faults, row)?,
     };
-    Ok(Start::lab(audit.with_fault(&audit.scenario, fault), audit.seed, name))
+    Ok(Start::lab(audit.with_fault(&audit.scenario, fault), audit.seed, scenario_name))
+}
+
+fn find_fault_by_id(audit: &Audit, faults: &[Fault], wanted: &str) -> Result<Fault> {
+    let ids: Vec<String> = faults.iter().map(|fault| fault_id(audit, *fault)).collect();
+    if let Some(index) = ids.iter().position(|id| id == wanted) {
+        return Ok(faults[index]);
+    }
+    let expected = format!("a row number, or SERVICE:FAULT such as `{}`", ids[0]);
+    let known: Vec<&str> = ids.iter().map(String::as_str).collect();
+    Err(CliError::from(name_lookup::unknown("row", wanted, &expected, &known)))
 }
 
 /// Reads the service graph, runs it once without faults as a baseline, and lists the faults to
-/// inject into the selected services.
-fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
-    let run = resolve_run_argument::resolve(&args.what, args.seed)?;
-    let seed = run.seed.unwrap_or(resolve_run_argument::SEED);
-    let source = run.source.set(&args.set)?;
+/// inject.
+fn prepare(args: &Args) -> Result<PreparedAudit> {
+    let resolved = resolve_run_argument::resolve(&args.what, args.seed)?;
+    let seed = resolved.seed.unwrap_or(resolve_run_argument::SEED);
+    let source = resolved.source.set(&args.set)?;
     super::run::print_warnings(&args.what, &args.set, &source);
-    let RunSource::Scenario(name, file) = source else {
+    let RunSource::Scenario(scenario_name, file) = source else {
         return Err(CliError::from("expected a service graph, found a replay".to_owned()));
     };
+
     set_task("Running without a fault");
     let audit = Audit::new(&file.scenario, seed, args.duration)
         .map_err(|error| to_cli_error(args, error))?;
+    let faults = select_faults(args, &audit)?;
+    Ok(PreparedAudit { scenario_name, audit, faults })
+}
+
+/// Lists the faults of the services that `--service` names, or else of all. There is at least one.
+fn select_faults(args: &Args, audit: &Audit) -> Result<Vec<Fault>> {
     let severity = Severity { slowdown: args.slowdown, error_rate: args.error_rate };
-    let mut faults = Fault::all(&audit.layout, severity);
-    let mut known: Vec<&str> = faults.iter().map(|fault| service(&audit, *fault)).collect();
-    known.dedup();
-    if let Some(wrong) = args.service.iter().find(|name| !known.contains(&name.as_str())) {
-        let expected = english::list(&known, "or");
-        return Err(CliError::from(name_lookup::unknown("service", wrong, &expected, &known)));
+    let mut faults = Fault::all(&audit.service_graph, severity);
+
+    let mut services: Vec<&str> = faults.iter().map(|fault| service_name(audit, *fault)).collect();
+    services.dedup();
+    if let Some(unknown) = args.service.iter().find(|name| !services.contains(&name.as_str())) {
+        let expected = english::list(&services, "or");
+        return Err(CliError::from(name_lookup::unknown("service", unknown, &expected, &services)));
     }
+
     if !args.service.is_empty() {
-        faults.retain(|fault| args.service.iter().any(|name| name == service(&audit, *fault)));
+        faults.retain(|fault| args.service.iter().any(|name| name == service_name(audit, *fault)));
     }
     if faults.is_empty() {
-        return Err(CliError::from(format!(
-            "`{}` has no service to inject faults into",
-            args.what
-        )));
+        return Err(format!("`{}` has no service to inject faults into", args.what).into());
     }
-    Ok((name, audit, faults))
+    Ok(faults)
 }
 
+/// Runs each fault, and returns the results with the most harmful first.
 fn rank(args: &Args, audit: &Audit, faults: &[Fault]) -> Result<Vec<FaultResult>> {
     set_task(&format!("Trying {}", english::count(faults.len(), "fault")));
-    audit.rank(faults, threads()).map_err(|error| to_cli_error(args, error))
-}
-
-fn threads() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
+    audit.rank(faults, core_count()).map_err(|error| to_cli_error(args, error))
 }
 
 fn to_cli_error(args: &Args, error: AuditError) -> CliError {
-    let too_many = |subject: &str, events: u64, limit: u64, advice: &str| {
-        let (events, limit) = (english::thousands(events), english::thousands(limit));
-        format!(
-            "is too heavy: {subject} would take about {events} events (messages and timers), and \
-             the limit is {limit}; {advice}, or lower the request rates with --set"
-        )
-    };
     let problem = match error {
         AuditError::NotServiceGraph => {
             "is not a service graph; expected a scenario with `protocol: Mesh({…})`\n\
@@ -219,20 +245,29 @@ fn to_cli_error(args: &Args, error: AuditError) -> CliError {
             "has no requests to measure; expected a traffic source with a `rate`".to_owned()
         }
         AuditError::RunTooLong(events) => {
-            too_many("one run", events, MOVES_MAX, "use a shorter --duration")
+            too_heavy("one run", events, MOVES_MAX, "use a shorter --duration")
         }
         AuditError::TooManyEvents { events, limit } => {
-            too_many("the audit", events, limit, "select services with --service")
+            too_heavy("the audit", events, limit, "select services with --service")
         }
     };
     CliError::from(format!("`{}` {problem}", args.what))
 }
 
-fn service(audit: &Audit, fault: Fault) -> &str {
-    &audit.layout.parts[fault.service].name
+fn too_heavy(work: &str, events: u64, limit: u64, advice: &str) -> String {
+    let events = english::thousands(events);
+    let limit = english::thousands(limit);
+    format!(
+        "is too heavy: {work} would take about {events} events (messages and timers), and the \
+         limit is {limit}; {advice}, or lower the request rates with --set"
+    )
+}
+
+fn service_name(audit: &Audit, fault: Fault) -> &str {
+    &audit.service_graph.parts[fault.service].name
 }
 
 /// Returns the ID by which `--open` selects a fault, such as `db:hang`.
 fn fault_id(audit: &Audit, fault: Fault) -> String {
-    format!("{}:{}", service(audit, fault), fault.kind.id())
+    format!("{}:{}", service_name(audit, fault), fault.kind.id())
 }

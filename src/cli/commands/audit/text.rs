@@ -1,10 +1,25 @@
 //! The text report of an audit: its setup, and the table of faults.
+//!
+//! Each *row* is the result of one fault. A *group* is the requests of one type or from one traffic
+//! source, and a request is *lost* if it failed.
+//!
+//! A response is *partial* if it lacks an optional dependency. An *objective* is one limit of the
+//! SLO. It is *not judged* if a run has too few requests, or stopped at the limit on events. The
+//! *baseline* is the run without a fault. The table looks like this:
+//!
+//! ```text
+//! #  service  fault           lost  partial     p99  SLO
+//! 1  db       crash           100%       0%       -  ✗ success
+//! 2  db       hang          99.97%       0%   48 ms  ✗ success
+//! 3  db       slow +500 ms   90.6%       0%  1.03 s  ✗ success
+//! ```
 
 use std::cmp::Reverse;
 
+use itertools::{Itertools, izip};
 use unicode_width::UnicodeWidthStr;
 
-use super::{fault_id, findings_text, service};
+use super::{fault_id, findings_text, service_name};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::text_layout::{WIDTH, padded, paragraph, wrap_hanging};
 use crate::english;
@@ -13,53 +28,83 @@ use crate::lab::scenario::slo::Objectives;
 use crate::lab::service_levels::{GroupServiceLevel, Indicator, ObjectiveResult, Recovery, Stats};
 use crate::lab::text::service_levels::{describe_objective, percent, recovery};
 use crate::oracles::finding::{format_exact, format_over_bound, format_rounded};
-use crate::sim::collections::Sort;
 use crate::sim::{Rate, Span};
 
 /// Maximum number of request types and traffic sources to name in one row of the audit table.
 const GROUPS_MAX: usize = 6;
-const HEADINGS: [&str; 7] = ["#", "service", "fault", "lost", "partial", "p99", "SLO"];
-const IS_NUMERIC: [bool; 7] = [true, false, false, true, true, true, false];
+
+const COLUMN_COUNT: usize = 7;
+const COLUMNS: [(&str, Align); COLUMN_COUNT] = [
+    ("#", Align::Right),
+    ("service", Align::Left),
+    ("fault", Align::Left),
+    ("lost", Align::Right),
+    ("partial", Align::Right),
+    ("p99", Align::Right),
+    ("SLO", Align::Left),
+];
+
+enum Align {
+    Left,
+    Right,
+}
+
+/// One line of the table.
+struct TableLine {
+    cells: [String; COLUMN_COUNT],
+    notes: String,
+}
 
 /// Formats the part of the report that is known before the search for fixes.
 pub(super) fn ranking(audit: &Audit, rows: &[FaultResult]) -> String {
-    format!("{}\n{}\n", setup(audit), table(audit, rows))
+    let setup = describe_schedule(audit) + &describe_slo(audit) + &describe_baseline(audit);
+    format!("{setup}\n{}\n", table(audit, rows))
 }
 
+/// Formats the rest of the report: the findings, the fixes and the verdict.
 pub(super) fn conclusions(audit: &Audit, rows: &[FaultResult]) -> String {
-    let with = |verdict| rows.iter().filter(|row| row.verdict() == verdict).count();
-    let total = english::count(rows.len(), "fault");
-    let verdict = match (audit.verdict(rows), with(Verdict::Missed), with(Verdict::NotJudged)) {
-        (Verdict::Met, ..) => format!("The SLO is met with each of the {total}."),
-        (Verdict::NotJudged, ..) if rows.iter().any(|row| row.is_cut_short) => {
-            "The SLO is not judged, because a run reached the limit on events.".to_owned()
-        }
-        (Verdict::NotJudged, ..) => {
-            "The SLO is not judged, for lack of requests. Raise --duration or the rates.".to_owned()
-        }
-        (_, 0, _) => "The SLO is missed without a fault.".to_owned(),
-        (_, missed, 0) => format!("The SLO is missed with {missed} of {total}."),
-        (_, missed, open) => {
-            format!("The SLO is missed with {missed} of {total}, and not judged with {open}.")
-        }
-    };
+    let verdict = describe_verdict(audit, rows);
     let example = fault_id(audit, rows[0].fault);
-    let last = format!("{verdict} To open a row in the lab, add `--open 1` or `--open {example}`.");
     let mut sections = findings_text::sections(audit, rows);
-    sections.push(paragraph(&last));
+    sections.push(paragraph(&format!(
+        "{verdict} To open a row in the lab, add `--open 1` or `--open {example}`."
+    )));
     sections.join("\n")
 }
 
-fn setup(audit: &Audit) -> String {
+fn describe_verdict(audit: &Audit, rows: &[FaultResult]) -> String {
+    let total = english::count(rows.len(), "fault");
+    let missed = rows.iter().filter(|row| row.verdict() == Verdict::Missed).count();
+    let unjudged = rows.iter().filter(|row| row.verdict() == Verdict::NotJudged).count();
+    match audit.verdict(rows) {
+        Verdict::Met => format!("The SLO is met with each of the {total}."),
+        Verdict::NotJudged if rows.iter().any(|row| row.is_cut_short) => {
+            "The SLO is not judged, because a run reached the limit on events.".to_owned()
+        }
+        Verdict::NotJudged => {
+            "The SLO is not judged, for lack of requests. Raise --duration or the rates.".to_owned()
+        }
+        Verdict::Missed if missed == 0 => "The SLO is missed without a fault.".to_owned(),
+        Verdict::Missed if unjudged == 0 => format!("The SLO is missed with {missed} of {total}."),
+        Verdict::Missed => {
+            format!("The SLO is missed with {missed} of {total}, and not judged with {unjudged}.")
+        }
+    }
+}
+
+/// Gives the title, and says when each fault starts and ends.
+fn describe_schedule(audit: &Audit) -> String {
     let schedule = &audit.schedule;
-    let [start, end, until] =
-        [schedule.start, schedule.fault_end(), schedule.run_length()].map(format_exact);
+    let start = format_exact(schedule.start);
+    let end = format_exact(schedule.fault_end());
+    let until = format_exact(schedule.run_length());
     let mut text = paragraph(&format!("Audit of \"{}\"", single_line(&audit.scenario.title)));
     text += &paragraph(&format!(
         "Each run has one fault from {start} to {end}, and ends at {until} (seed {}). The \
          scenario's own faults are left out.",
         audit.seed
     ));
+
     if let Some(full) = schedule.shortened_from {
         text += &paragraph(&format!(
             "The runs are shortened because the graph is heavy, so slow health checks and \
@@ -70,77 +115,108 @@ fn setup(audit: &Audit) -> String {
         let settling = format_exact(schedule.settling);
         text += &paragraph(&format!("Autoscalers get the first {settling} to settle."));
     }
-    if let rare @ [_, ..] = &audit.rare_groups()[..] {
-        let names = english::list(rare, "and");
+    let rare_groups = audit.rare_groups();
+    if !rare_groups.is_empty() {
+        let names = english::list(rare_groups, "and");
         text += &paragraph(&format!("Too few requests to judge reliably: {names}."));
     }
-    text += if audit.has_default_slo {
-        "\nSLO (default, since the file has none)\n"
-    } else {
-        "\nSLO\n"
-    };
-    let mut targets: Vec<(Vec<&str>, &Objectives)> = Vec::new();
-    for (name, objectives) in audit.scenario.slo.iter() {
-        match targets.iter_mut().find(|(_, known)| *known == objectives) {
-            Some((names, _)) => names.push(name),
-            None => targets.push((vec![name], objectives)),
-        }
-    }
-    for (names, objectives) in targets {
-        text += &wrap_hanging(
-            "  ",
-            &format!("{} for {}", limits(objectives), english::list(&names, "and")),
-        );
-    }
-    if audit.baseline_misses.is_empty() {
-        let healthy = describe_requests(&audit.baseline.overall().whole_run);
-        let verdict = audit.baseline_unjudged.first().map_or_else(
-            || "The SLO is met".to_owned(),
-            |it| format!("But {}", describe_objective(it)),
-        );
-        return text + &paragraph(&format!("Without a fault: {healthy}. {verdict}."));
-    }
-    let missed: Vec<String> = audit.baseline_misses.iter().map(describe_objective).collect();
-    text + &paragraph(&format!(
-        "The SLO is already missed without a fault: {}. No fixes are searched for until the graph \
-         or its `slo` is changed to meet it.",
-        missed.join("; ")
-    ))
+    text
 }
 
-fn limits(objectives: &Objectives) -> String {
+/// Lists the objectives. Groups that have the same ones share a line.
+fn describe_slo(audit: &Audit) -> String {
+    let mut groups_by_objectives: Vec<(&Objectives, Vec<&str>)> = Vec::new();
+    for (group, objectives) in audit.scenario.slo.iter() {
+        match groups_by_objectives.iter_mut().find(|(known, _)| *known == objectives) {
+            Some((_, groups)) => groups.push(group),
+            None => groups_by_objectives.push((objectives, vec![group])),
+        }
+    }
+
+    let heading =
+        if audit.has_default_slo { "SLO (default, since the file has none)" } else { "SLO" };
+    let mut text = format!("\n{heading}\n");
+    for (objectives, groups) in groups_by_objectives {
+        let line = format!("{} for {}", describe_limits(objectives), english::list(groups, "and"));
+        text += &wrap_hanging("  ", &line);
+    }
+    text
+}
+
+fn describe_limits(objectives: &Objectives) -> String {
     let Objectives { success, complete, p50, p99, recovery, age, dead_letters, .. } = *objectives;
-    let rates = [("success", success), ("complete", complete)].into_iter();
-    let times = [("p50", p50), ("p99", p99), ("recovery", recovery), ("age", age)].into_iter();
-    let rates = rates.filter_map(|(name, rate)| Some(format!("{name} ≥ {}", rate?)));
-    let times = times.filter_map(|(name, time)| Some(format!("{name} ≤ {}", format_exact(time?))));
-    let dead_letters = dead_letters.map(|count| format!("dead_letters ≤ {count}"));
-    rates.chain(times).chain(dead_letters).collect::<Vec<_>>().join(", ")
+    let mut limits = Vec::new();
+    for (name, rate) in [("success", success), ("complete", complete)] {
+        if let Some(rate) = rate {
+            limits.push(format!("{name} ≥ {rate}"));
+        }
+    }
+    for (name, time) in [("p50", p50), ("p99", p99), ("recovery", recovery), ("age", age)] {
+        if let Some(time) = time {
+            limits.push(format!("{name} ≤ {}", format_exact(time)));
+        }
+    }
+    if let Some(count) = dead_letters {
+        limits.push(format!("dead_letters ≤ {count}"));
+    }
+    limits.join(", ")
+}
+
+/// Says whether the run without a fault meets the SLO.
+fn describe_baseline(audit: &Audit) -> String {
+    if !audit.baseline_misses.is_empty() {
+        let missed = audit.baseline_misses.iter().map(describe_objective).join("; ");
+        return paragraph(&format!(
+            "The SLO is already missed without a fault: {missed}. No fixes are searched for until \
+             the graph or its `slo` is changed to meet it."
+        ));
+    }
+
+    let requests = describe_requests(&audit.baseline.overall().whole_run);
+    let verdict = match audit.baseline_unjudged.first() {
+        Some(objective) => format!("But {}", describe_objective(objective)),
+        None => "The SLO is met".to_owned(),
+    };
+    paragraph(&format!("Without a fault: {requests}. {verdict}."))
 }
 
 /// Describes a set of requests: `0% lost, 73% partial, p99 81 ms`.
 pub(super) fn describe_requests(stats: &Stats) -> String {
-    let lost = format!("{} lost", format_percent(stats.failed(), stats));
-    let partial =
-        (stats.partial > 0).then(|| format!("{} partial", format_percent(stats.partial, stats)));
-    let p99 = stats.p99.map(|p99| format!("p99 {}", format_rounded(p99)));
-    [Some(lost), partial, p99].into_iter().flatten().collect::<Vec<_>>().join(", ")
+    let mut figures = vec![format!("{} lost", format_percent(stats.failed(), stats))];
+    if stats.partial > 0 {
+        figures.push(format!("{} partial", format_percent(stats.partial, stats)));
+    }
+    if let Some(p99) = stats.p99 {
+        figures.push(format!("p99 {}", format_rounded(p99)));
+    }
+    figures.join(", ")
 }
 
-fn ppm(count: u64, stats: &Stats) -> u32 {
+/// Formats `count` as a percentage of all requests.
+pub(super) fn format_percent(count: u64, stats: &Stats) -> String {
+    percent(Rate::ppm(parts_per_million(count, stats)))
+}
+
+/// Returns `count` as a share of all requests. Rounds up, so that a single request is never 0.
+fn parts_per_million(count: u64, stats: &Stats) -> u32 {
     (count * 1_000_000).div_ceil(stats.requests.max(1)) as u32
 }
 
-pub(super) fn format_percent(count: u64, stats: &Stats) -> String {
-    percent(Rate::ppm(ppm(count, stats)))
+/// Returns the share of a group's requests that were lost during the fault, in parts per million.
+fn loss_rate(group: &GroupServiceLevel) -> u32 {
+    parts_per_million(group.during.failed(), &group.during)
 }
 
 fn table(audit: &Audit, rows: &[FaultResult]) -> String {
-    let mut lines = vec![(HEADINGS.map(str::to_owned), String::new())];
-    lines.extend(rows.iter().zip(1..).map(|(row, rank)| (cells(audit, row, rank), notes(row))));
-    let widths: [usize; 7] = std::array::from_fn(|column| {
-        lines.iter().map(|(cells, _)| cells[column].width()).max().unwrap_or(0)
+    let headings = COLUMNS.map(|(heading, _)| heading.to_owned());
+    let mut lines = vec![TableLine { cells: headings, notes: String::new() }];
+    for (rank, row) in (1..).zip(rows) {
+        lines.push(TableLine { cells: cells(audit, row, rank), notes: notes(row) });
+    }
+    let widths: [usize; COLUMN_COUNT] = std::array::from_fn(|column| {
+        lines.iter().map(|line| line.cells[column].width()).max().unwrap_or(0)
     });
+
     let mut text = paragraph(
         "Requests during each fault, most harmful first. A partial response lacks an optional \
          dependency. The p99 column covers responses; an objective also counts the wait for a \
@@ -149,107 +225,139 @@ fn table(audit: &Audit, rows: &[FaultResult]) -> String {
     if rows.iter().any(|row| !row.spreads_to.is_empty()) {
         text += "Faults that spread to requests which do not need the service come before all others.\n";
     }
-    for (cells, notes) in &lines {
-        let aligned = (0..cells.len()).map(|column| match (&cells[column], widths[column]) {
-            (cell, width) if IS_NUMERIC[column] => format!("{cell:>width$}"),
-            (cell, width) => padded(cell, width),
-        });
-        let line = aligned.collect::<Vec<_>>().join("  ");
-        if line.width() + 2 + notes.width() <= WIDTH || notes.is_empty() {
-            text += format!("{line}  {notes}").trim_end();
-            text.push('\n');
-        } else {
-            text += line.trim_end();
-            text.push('\n');
-            text += &wrap_hanging(&" ".repeat(widths[0] + 4), notes);
-        }
+    for line in &lines {
+        text += &format_line(line, &widths);
     }
     text
 }
 
-fn cells(audit: &Audit, row: &FaultResult, rank: usize) -> [String; 7] {
+/// Aligns a line's cells. Its notes follow them if they fit, and otherwise go below.
+fn format_line(line: &TableLine, widths: &[usize; COLUMN_COUNT]) -> String {
+    let cells = izip!(&line.cells, widths, COLUMNS)
+        .map(|(cell, &width, (_, align))| match align {
+            Align::Left => padded(cell, width),
+            Align::Right => format!("{cell:>width$}"),
+        })
+        .join("  ");
+
+    let notes = &line.notes;
+    if notes.is_empty() || cells.width() + 2 + notes.width() <= WIDTH {
+        return format!("{cells}  {notes}").trim_end().to_owned() + "\n";
+    }
+    // Indent the notes two columns further than the service column, which follows a gap of two.
+    let [rank_width, ..] = widths;
+    format!("{}\n{}", cells.trim_end(), wrap_hanging(&" ".repeat(rank_width + 4), notes))
+}
+
+fn cells(audit: &Audit, row: &FaultResult, rank: usize) -> [String; COLUMN_COUNT] {
     let during = &row.overall.during;
     let fault = match row.fault.kind {
-        FaultKind::Slowdown(by) => format!("slow +{}", format_exact(by)),
+        FaultKind::Slowdown(delay) => format!("slow +{}", format_exact(delay)),
         FaultKind::Errors(rate) => format!("{rate} errors"),
         kind => kind.id().replace('-', " "),
     };
-    // If the p99 latency is just above an SLO limit, print enough digits that the two do not look
-    // equal.
-    let latency = |p99: Span| {
-        let limits = audit.scenario.slo.iter().filter_map(|(_, objectives)| objectives.p99);
-        format_over_bound(p99, limits.filter(|limit| *limit < p99).max().unwrap_or_default())
+    let verdict = match worst_missed_objective(row) {
+        Some(objective) => format!("✗ {}", objective.indicator.field()),
+        None if row.is_met() => "met".to_owned(),
+        None => "? not judged".to_owned(),
     };
     [
         rank.to_string(),
-        service(audit, row.fault).to_owned(),
+        service_name(audit, row.fault).to_owned(),
         fault,
         format_percent(during.failed(), during),
         format_percent(during.partial, during),
-        during.p99.map_or_else(|| "-".to_owned(), latency),
-        worst_missed_objective(row).map_or_else(
-            || if row.is_met() { "met" } else { "? not judged" }.to_owned(),
-            |it| format!("✗ {}", it.indicator.field()),
-        ),
+        during.p99.map_or_else(|| "-".to_owned(), |p99| format_p99(audit, p99)),
+        verdict,
     ]
+}
+
+/// If the p99 latency is just above an SLO limit, prints enough digits that the two do not look
+/// equal.
+fn format_p99(audit: &Audit, p99: Span) -> String {
+    let limits = audit.scenario.slo.iter().filter_map(|(_, objectives)| objectives.p99);
+    let highest_exceeded = limits.filter(|limit| *limit < p99).max().unwrap_or_default();
+    format_over_bound(p99, highest_exceeded)
 }
 
 /// Returns the notes for a table row: what the overall figures hide, such as request types with
 /// uneven losses, or a late recovery.
 fn notes(row: &FaultResult) -> String {
     let mut notes = Vec::new();
-    if let [first, ..] = &row.spreads_to[..] {
+    if let Some(first) = row.spreads_to.first() {
+        // A fault *spreads* to the groups that fail although they do not need the faulty service.
+        // If the first of those is the group of all requests, naming the others adds nothing.
+        let spreads_to_all = *first == row.overall.name;
         let groups =
-            if *first == row.overall.name { &row.spreads_to[..1] } else { &row.spreads_to };
-        notes.push(format!("spreads to {}", english::list(groups, "and")));
+            if spreads_to_all { first.clone() } else { english::list(&row.spreads_to, "and") };
+        notes.push(format!("spreads to {groups}"));
     }
-    let unjudged = row.unjudged_objectives.first().filter(|_| row.missed_objectives.is_empty());
-    notes.extend(unjudged.map(describe_objective));
-    let overall = &row.overall.during;
-    let lost = |stats: &Stats| ppm(stats.failed(), stats);
-    if row.groups.iter().any(|level| lost(&level.during) < lost(overall) / 2)
-        || row.groups.iter().any(|level| lost(&level.during) > lost(overall) * 2)
+    // If no objective is missed but one is not judged, say which.
+    if row.missed_objectives.is_empty()
+        && let Some(objective) = row.unjudged_objectives.first()
     {
+        notes.push(describe_objective(objective));
+    }
+    if has_uneven_losses(row) {
         notes.push(format!("lost: {}", describe_losses(row)));
     }
-    // Add a note on the worst missed objective, unless the table row already shows it. For example,
-    // a missed success rate is visible in the `lost` column.
-    let is_hidden = |it: &&ObjectiveResult| match it.indicator {
-        Indicator::Success | Indicator::Goodput => overall.failed() == 0,
+    if let Some(objective) = worst_missed_objective(row)
+        && !is_shown_elsewhere(objective, row)
+    {
+        notes.push(describe_objective(objective));
+    }
+
+    let recovers_late =
+        row.missed_objectives.iter().any(|objective| objective.indicator == Indicator::Recovery);
+    if recovers_late || row.overall.recovery == Recovery::NotRecovered {
+        notes.push(recovery(row.overall.recovery));
+    }
+    if row.is_cut_short {
+        notes.push("stopped at the limit on events".to_owned());
+    }
+    notes.join("; ")
+}
+
+/// Returns whether some group's loss rate is less than half, or more than twice, the overall rate.
+fn has_uneven_losses(row: &FaultResult) -> bool {
+    let overall = loss_rate(&row.overall);
+    row.groups.iter().map(loss_rate).any(|rate| rate < overall / 2 || rate > overall * 2)
+}
+
+/// Returns whether the row already shows why an objective is missed. A low success rate is visible
+/// in the `lost` column, and a late recovery has a note of its own.
+fn is_shown_elsewhere(objective: &ObjectiveResult, row: &FaultResult) -> bool {
+    match objective.indicator {
+        Indicator::Success | Indicator::Goodput => row.overall.during.failed() > 0,
+        Indicator::Recovery => true,
         Indicator::Complete
         | Indicator::P50
         | Indicator::P99
         | Indicator::Age
-        | Indicator::DeadLetters => true,
-        Indicator::Recovery => false,
-    };
-    notes.extend(worst_missed_objective(row).filter(is_hidden).map(describe_objective));
-    let is_late = row.missed_objectives.iter().any(|it| it.indicator == Indicator::Recovery);
-    if is_late || row.overall.recovery == Recovery::NotRecovered {
-        notes.push(recovery(row.overall.recovery));
+        | Indicator::DeadLetters => false,
     }
-    notes.extend(row.is_cut_short.then(|| "stopped at the limit on events".to_owned()));
-    notes.join("; ")
 }
 
-/// Lists the request types and traffic sources with failed requests, worst first: `checkout 100%,
-/// cart 12%`.
+/// Lists the groups with lost requests, worst first: `checkout 100%, cart 12%`.
 pub(super) fn describe_losses(row: &FaultResult) -> String {
-    let mut losers: Vec<&GroupServiceLevel> =
-        row.groups.iter().filter(|it| it.during.failed() > 0).collect();
-    losers.order_by_key(|level| Reverse(ppm(level.during.failed(), &level.during)));
-    let loss = |it: &&GroupServiceLevel| {
-        format!("{} {}", it.name, format_percent(it.during.failed(), &it.during))
-    };
-    let mut parts: Vec<String> = losers.iter().take(GROUPS_MAX).map(loss).collect();
-    if losers.len() > GROUPS_MAX {
-        parts.push(format!("and {} more", losers.len() - GROUPS_MAX));
+    let mut groups: Vec<&GroupServiceLevel> =
+        row.groups.iter().filter(|group| group.during.failed() > 0).collect();
+    groups.sort_by_key(|group| Reverse(loss_rate(group)));
+
+    let mut losses = Vec::new();
+    for GroupServiceLevel { name, during, .. } in groups.iter().take(GROUPS_MAX) {
+        losses.push(format!("{name} {}", format_percent(during.failed(), during)));
     }
-    parts.join(", ")
+    if groups.len() > GROUPS_MAX {
+        losses.push(format!("and {} more", groups.len() - GROUPS_MAX));
+    }
+    losses.join(", ")
 }
 
 /// Returns the most important missed objective: the first in the order of `Indicator`, with ties
 /// broken by the highest measured value.
 fn worst_missed_objective(row: &FaultResult) -> Option<&ObjectiveResult> {
-    row.missed_objectives.iter().min_by_key(|it| (it.indicator as u8, Reverse(it.measured)))
+    row.missed_objectives
+        .iter()
+        .min_by_key(|objective| (objective.indicator as u8, Reverse(objective.measured)))
 }

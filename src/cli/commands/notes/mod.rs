@@ -31,6 +31,10 @@ use crate::tui::widgets::paragraphs::wrapped;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Preferred line width. Longer lines are hard to read at a glance.
 const WIDTH: u16 = 80;
+const WIDTH_MIN: u16 = 20;
+/// Shells report a program that a signal has ended with this exit code plus the signal's number.
+const SIGNAL_EXIT_BASE: u8 = 128;
+const CAPTURE_MOUSE: bool = false;
 const NO_TALK: &str = "No talk is running. Start one with `faultlab present TALK`.";
 
 /// The arguments of `notes`.
@@ -47,22 +51,25 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if args.once || !io::stdout().is_terminal() {
         let notes = Notes::read(None)?.ok_or_else(|| CliError::from(NO_TALK.to_owned()))?;
         let columns = crossterm::terminal::size().map_or(WIDTH, |(columns, _)| columns);
-        print(notes.rows(columns.clamp(20, WIDTH).into()).join("\n") + "\n")?;
+        print(notes.rows(columns.clamp(WIDTH_MIN, WIDTH).into()).join("\n") + "\n")?;
         return Ok(ExitCode::SUCCESS);
     }
-    let mut keymap = Keymap::default();
-    if let Some((file, text)) =
-        launch_tui::options(Vec::new(), launch_tui::DisplayOptions::default()).keys
-    {
-        // Load the user's key bindings. Ignore errors, since the talk's own window reports them.
-        keymap.take(&file, &text);
-    }
+
+    let controls = Controls::new(load_keymap());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let _restores_terminal = TerminalGuard;
-    runtime
-        .map_err(terminal_error)?
-        .block_on(follow_talk(Controls::new(keymap)))
-        .map(ExitCode::from)
+    let exit_code = runtime.map_err(terminal_error)?.block_on(follow_talk(controls))?;
+    Ok(ExitCode::from(exit_code))
+}
+
+/// Loads the user's key bindings. Ignores errors, since the talk's own window reports them.
+fn load_keymap() -> Keymap {
+    let mut keymap = Keymap::default();
+    let options = launch_tui::options(Vec::new(), launch_tui::DisplayOptions::default());
+    if let Some((file, text)) = options.keys {
+        keymap.take(&file, &text);
+    }
+    keymap
 }
 
 fn terminal_error(error: io::Error) -> CliError {
@@ -73,76 +80,110 @@ fn terminal_error(error: io::Error) -> CliError {
 /// user quits.
 async fn follow_talk(mut controls: Controls) -> Result<u8> {
     let mut signals = Signals::listen().map_err(terminal_error)?;
-    set_up_terminal(false).map_err(terminal_error)?;
+    set_up_terminal(CAPTURE_MOUSE).map_err(terminal_error)?;
     // Wrap ratatui's `Terminal` in `ManuallyDrop`, because dropping it panics if the window has
     // been closed.
     let screen = Terminal::new(CrosstermBackend::new(io::stdout()));
     let mut screen = ManuallyDrop::new(screen.map_err(terminal_error)?);
-    let has_keys = io::stdin().is_terminal();
-    let mut input =
-        has_keys.then(|| Input::open(controls.keymap())).transpose().map_err(terminal_error)?;
-    let lines = (!has_keys).then(piped_lines);
-    if !has_keys {
-        // Standard input is not a terminal, so no keys are read. Leave raw mode so that Ctrl-c
-        // still sends a signal.
-        crossterm::terminal::disable_raw_mode().map_err(terminal_error)?;
-    }
-    let (mut notes, mut events) = (None, Vec::new());
+    let mut source = InputSource::open(controls.keymap()).map_err(terminal_error)?;
+
+    let mut notes = None;
     loop {
         notes = Notes::read(notes)?;
-        if let Some(input) = &mut input {
-            for arrival in paste_detection::detect_pastes(input, &mut events).await {
-                controls.input(notes.as_ref(), arrival);
-            }
-        }
-        lines.iter().flat_map(mpsc::Receiver::try_iter).for_each(|line| controls.queue(line));
+        source.deliver(notes.as_ref(), &mut controls).await;
         controls.send()?;
-        if controls.quit {
+        if controls.should_quit {
             return Ok(0);
         }
         if screen.draw(|frame| draw(notes.as_ref(), &controls, frame)).is_err() {
             return Ok(HANGUP_EXIT_CODE);
         }
-        let caught = tokio::select! {
-            () = std::future::ready(()), if std::mem::take(&mut controls.suspend) => Caught::Stop,
-            caught = signals.next() => caught,
-            count = wait_for_keys(input.as_mut(), &mut events) => {
-                if count == 0 {
+
+        // Wait for a signal, a key or the next poll. Only a signal reaches the code below, and the
+        // key that suspends the program is handled like the signal that does.
+        let should_suspend = std::mem::take(&mut controls.should_suspend);
+        let signal = tokio::select! {
+            () = std::future::ready(()), if should_suspend => Caught::Stop,
+            signal = signals.next() => signal,
+            is_open = source.wait_for_keys() => {
+                if !is_open {
                     return Ok(HANGUP_EXIT_CODE);
                 }
                 continue;
             }
             () = tokio::time::sleep(POLL_INTERVAL) => continue,
         };
-        match caught {
-            Caught::End(signal) => return Ok(128 + signal),
+        match signal {
+            Caught::End(number) => return Ok(SIGNAL_EXIT_BASE + number),
+            // Give the terminal back to the shell, and suspend until the program is continued.
             Caught::Stop if can_be_continued() => {
                 restore();
                 signals.stop_the_group().await.map_err(terminal_error)?;
             }
             Caught::Stop | Caught::Continue => {}
         }
-        set_up_terminal(false).map_err(terminal_error)?;
+
+        // The program may have been stopped, so set up the terminal again and redraw all of it.
+        set_up_terminal(CAPTURE_MOUSE).map_err(terminal_error)?;
         screen.swap_buffers();
     }
 }
 
-/// Waits for keys, and returns how many events arrived. Waits forever if there is no keyboard.
-async fn wait_for_keys(input: Option<&mut Input>, events: &mut Vec<TimedEvent>) -> usize {
-    match input {
-        Some(input) => input.next_timed(events).await,
-        None => std::future::pending().await,
+/// Where the commands for the talk come from.
+enum InputSource {
+    /// A terminal, with the events that have been read but not yet handled.
+    Keyboard { input: Box<Input>, events: Vec<TimedEvent> },
+    /// A pipe or a file, with one command per line.
+    Lines(mpsc::Receiver<String>),
+}
+
+impl InputSource {
+    fn open(keymap: &Keymap) -> io::Result<InputSource> {
+        if io::stdin().is_terminal() {
+            let input = Box::new(Input::open(keymap)?);
+            return Ok(InputSource::Keyboard { input, events: Vec::new() });
+        }
+        let lines = read_lines_in_background();
+        // No keys are read, so leave raw mode. Ctrl-c then still sends a signal.
+        crossterm::terminal::disable_raw_mode()?;
+        Ok(InputSource::Lines(lines))
+    }
+
+    /// Passes the input that has arrived so far to `controls`.
+    async fn deliver(&mut self, notes: Option<&Notes>, controls: &mut Controls) {
+        match self {
+            InputSource::Keyboard { input, events } => {
+                for item in paste_detection::detect_pastes(input, events).await {
+                    controls.handle_input(notes, item);
+                }
+            }
+            InputSource::Lines(lines) => {
+                for line in lines.try_iter() {
+                    controls.queue(line);
+                }
+            }
+        }
+    }
+
+    /// Waits for keys, and returns `false` if the terminal was closed instead. Waits forever if
+    /// there is no keyboard.
+    async fn wait_for_keys(&mut self) -> bool {
+        match self {
+            InputSource::Keyboard { input, events } => input.next_timed(events).await > 0,
+            InputSource::Lines(_) => std::future::pending().await,
+        }
     }
 }
 
-/// Reads one command per line from standard input on a background thread.
-fn piped_lines() -> mpsc::Receiver<String> {
-    let (sender, lines) = mpsc::channel();
+/// Reads the lines of standard input on a background thread.
+fn read_lines_in_background() -> mpsc::Receiver<String> {
+    let (sender, receiver) = mpsc::channel();
     thread::spawn(move || {
-        let lines = io::stdin().lock().lines().map_while(io::Result::ok);
-        lines.for_each(|line| drop(sender.send(line)));
+        for line in io::stdin().lock().lines().map_while(io::Result::ok) {
+            let _ = sender.send(line);
+        }
     });
-    lines
+    receiver
 }
 
 /// Draws the notes above a footer with key hints or the vote counts being typed. If the notes do
@@ -150,22 +191,24 @@ fn piped_lines() -> mpsc::Receiver<String> {
 fn draw(notes: Option<&Notes>, controls: &Controls, frame: &mut Frame<'_>) {
     let area = frame.area();
     let width = usize::from(area.width);
-    let footer = controls.footer(notes);
-    let footer: Vec<String> = footer.iter().flat_map(|text| wrapped(text, width)).collect();
-    let room = usize::from(area.height).saturating_sub(footer.len());
-    let page = |width| notes.map_or_else(|| wrapped(NO_TALK, width), |notes| notes.rows(width));
-    let mut rows = page(width.min(WIDTH.into()));
-    if rows.len() > room {
-        rows = page(width);
+    let footer: Vec<String> =
+        controls.footer(notes).iter().flat_map(|text| wrapped(text, width)).collect();
+    let notes_height = usize::from(area.height).saturating_sub(footer.len());
+
+    let lay_out = |width| notes.map_or_else(|| wrapped(NO_TALK, width), |notes| notes.rows(width));
+    let mut rows = lay_out(width.min(WIDTH.into()));
+    if rows.len() > notes_height {
+        rows = lay_out(width);
     }
-    if rows.len() > room {
+    if rows.len() > notes_height {
         rows.retain(|row| !row.is_empty());
     }
-    if rows.len() > room {
-        rows.truncate(room.saturating_sub(1));
+    if rows.len() > notes_height {
+        rows.truncate(notes_height.saturating_sub(1));
         rows.push("Enlarge the window to see the rest.".to_owned());
     }
-    rows.resize(room, String::new());
+    rows.resize(notes_height, String::new());
+
     for (y, row) in (0..area.height).zip(rows.iter().chain(&footer)) {
         frame.buffer_mut().set_stringn(0, y, row, width, Style::new());
     }

@@ -1,8 +1,18 @@
 //! The speaker notes for the current position of the running talk.
+//!
+//! A talk pauses on its title slide (`Phase::Opens`), and at the start and the end of each step
+//! (`Phase::Begins` and `Phase::Stands`). The steps are in `Talk::beats`.
+//!
+//! The notes have these sections, from top to bottom:
+//!
+//! - the elapsed time, compared with the plan;
+//! - the author's notes on the step;
+//! - `ASK`: the step's question for the audience (`TalkStep::asks`), with its answers;
+//! - `THEN` before the step plays, or `SHOWN` after: its verdict (`shows`) and caption (`says`);
+//! - `NEXT`: what the next key press shows.
 
-use crate::cli::Result;
-use crate::cli::commands::present;
-use crate::cli::commands::present::minutes;
+use crate::cli::commands::present::{self, minutes};
+use crate::cli::{Result, talk_state};
 use crate::sim::Span;
 use crate::talks::audience_votes::answer_letter;
 use crate::talks::{Phase, Question, SavedTalk, Talk, TalkPosition, TalkStep, Votes};
@@ -21,16 +31,29 @@ impl Notes {
     /// Reads the state of the running talk, if there is one. If `previous` holds the notes for the
     /// same talk, reuses its parsed talk instead of loading it again.
     pub(super) fn read(previous: Option<Notes>) -> Result<Option<Notes>> {
-        let Some(state) = present::kept().filter(|state| !state.is_over) else { return Ok(None) };
+        let Some(state) = talk_state::load().filter(|state| !state.is_over) else {
+            return Ok(None);
+        };
         let talk = match previous.filter(|previous| previous.state.talk == state.talk) {
             Some(previous) => previous.talk,
-            None => present::talk(&state.talk)?.1,
+            None => present::load_talk(&state.talk)?.talk,
         };
         Ok(Some(Notes { talk, state }))
     }
 
-    pub(super) fn position(&self) -> TalkPosition {
+    /// Returns where the talk is paused, or the start of its first step if the saved position is
+    /// not in this talk.
+    fn position(&self) -> TalkPosition {
         self.state.stop(&self.talk).unwrap_or(TalkPosition::begins(0))
+    }
+
+    /// Returns whether the talk is paused before the current step plays, when votes can be taken.
+    pub(super) fn is_at_step_start(&self) -> bool {
+        self.position().phase == Phase::Begins
+    }
+
+    fn is_at_title(&self) -> bool {
+        self.position().phase == Phase::Opens
     }
 
     fn current_step(&self) -> &TalkStep {
@@ -39,7 +62,10 @@ impl Notes {
 
     /// Returns the audience question at the talk's current position, if any.
     pub(super) fn question(&self) -> Option<&Question> {
-        self.current_step().asks.as_ref().filter(|_| self.position().phase != Phase::Opens)
+        if self.is_at_title() {
+            return None;
+        }
+        self.current_step().asks.as_ref()
     }
 
     /// Returns the audience's votes on the current question, if any were entered.
@@ -47,52 +73,59 @@ impl Notes {
         self.state.votes.get(&self.current_step().name)
     }
 
-    /// Lays out the notes in rows of `width` columns.
+    /// Lays out the notes in rows of `width` columns, with a blank row between sections.
     pub(super) fn rows(&self, width: usize) -> Vec<String> {
-        let plain = |text: &str| wrapped(text.trim(), width);
-        let labelled = |mut label: &str, text: &str| -> Vec<String> {
-            let rows = wrapped(text, width.saturating_sub(MARGIN)).into_iter();
-            rows.map(|row| format!("{:<MARGIN$}{row}", std::mem::take(&mut label))).collect()
-        };
         let step = self.current_step();
-        let mut parts = vec![self.progress().map(|text| plain(&text)).concat()];
-        if self.position().phase == Phase::Opens {
-            parts.push(plain(&format!("The title screen is shown. {}", self.talk.goal)));
+        let mut sections = vec![self.progress().map(|line| plain_rows(&line, width)).concat()];
+        if self.is_at_title() {
+            let text = format!("The title screen is shown. {}", self.talk.goal);
+            sections.push(plain_rows(&text, width));
         } else {
-            parts.push(step.notes.lines().flat_map(plain).collect());
+            sections.push(step.notes.lines().flat_map(|line| plain_rows(line, width)).collect());
             if let Some(question) = self.question() {
-                let mut rows = labelled("ASK", &question.question);
-                for (k, answer) in question.answers.iter().enumerate() {
-                    let mark = if answer.misconception().is_none() { '►' } else { ' ' };
-                    let votes = self.votes().and_then(|votes| votes.of(k));
-                    let votes = votes.map_or_else(String::new, |votes| format!("  [{votes}]"));
-                    let text = join_with_colon(answer.text(), answer.why()) + &votes;
-                    rows.extend(labelled(&format!("{mark} {}", answer_letter(k)), &text));
-                }
-                parts.push(rows);
+                sections.push(self.question_rows(question, width));
             }
-            let label = if self.position().phase == Phase::Begins { "THEN" } else { "SHOWN" };
-            parts.push(labelled(label, &join_with_colon(&step.shows, &step.says)));
+            let label = if self.is_at_step_start() { "THEN" } else { "SHOWN" };
+            sections.push(labelled_rows(label, &join_with_colon(&step.shows, &step.says), width));
         }
-        parts.push(labelled("NEXT", &self.describe_next()));
-        parts.retain(|rows| !rows.is_empty());
-        parts.join(&String::new())
+        sections.push(labelled_rows("NEXT", &self.describe_next(), width));
+
+        sections.retain(|rows| !rows.is_empty());
+        sections.join(&String::new())
+    }
+
+    /// Lays out a question and its answers, with their votes. A right answer is marked.
+    fn question_rows(&self, question: &Question, width: usize) -> Vec<String> {
+        let mut rows = labelled_rows("ASK", &question.question, width);
+        for (index, answer) in question.answers.iter().enumerate() {
+            let mark = if answer.misconception().is_none() { '►' } else { ' ' };
+            let label = format!("{mark} {}", answer_letter(index));
+            let vote_count = self.votes().and_then(|votes| votes.of(index));
+            let votes = vote_count.map_or_else(String::new, |count| format!("  [{count}]"));
+            let text = join_with_colon(answer.text(), answer.why()) + &votes;
+            rows.extend(labelled_rows(&label, &text, width));
+        }
+        rows
     }
 
     /// Returns two status lines that compare the elapsed time with the schedule: one for the whole
     /// talk, one for its current step.
     fn progress(&self) -> [String; 2] {
-        let (talk, step, index) = (&self.talk, self.current_step(), self.position().beat);
-        let elapsed = Span::secs(present::now().saturating_sub(self.state.began));
-        let begins = Span(talk.beats[..index].iter().map(|step| step.takes.0).sum());
-        let ends = begins + step.takes;
-        let late = Span(elapsed.0.saturating_sub(ends.0));
-        let late = if late.0 > 0 { format!("   {} late", minutes(late)) } else { String::new() };
+        let talk = &self.talk;
+        let index = self.position().beat;
+        let elapsed = Span::secs(talk_state::unix_seconds().saturating_sub(self.state.began));
         let time = format!("{} of {}", minutes(elapsed), minutes(talk.takes()));
-        [
-            format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.beats.len()),
-            format!("{}: planned {} to {}{late}", step.name, minutes(begins), minutes(ends)),
-        ]
+        let talk_line =
+            format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.beats.len());
+
+        let step = self.current_step();
+        let planned_start = Span(talk.beats[..index].iter().map(|step| step.takes.0).sum());
+        let planned_end = planned_start + step.takes;
+        let plan = format!("planned {} to {}", minutes(planned_start), minutes(planned_end));
+        let delay = Span(elapsed.0.saturating_sub(planned_end.0));
+        let lateness =
+            if delay > Span::ZERO { format!("   {} late", minutes(delay)) } else { String::new() };
+        [talk_line, format!("{}: {plan}{lateness}", step.name)]
     }
 
     /// Describes what advancing the talk shows next.
@@ -102,12 +135,28 @@ impl Notes {
         };
         let step = &self.talk.beats[next.beat];
         match (&step.asks, next.phase) {
+            // The next pause either asks a step's question, or ends a step that has asked one.
             (Some(question), Phase::Begins) => join_with_colon(&step.name, &question.question),
             (Some(_), _) => "the run continues and shows the answer".to_owned(),
+            // A step without a question is described by its caption, and its verdict if it has one.
             _ if step.shows.is_empty() => join_with_colon(&step.name, &step.says),
             _ => join_with_colon(&format!("{} ({})", step.name, step.shows), &step.says),
         }
     }
+}
+
+fn plain_rows(text: &str, width: usize) -> Vec<String> {
+    wrapped(text.trim(), width)
+}
+
+/// Wraps a text beside the margin, and puts `label` in the margin of its first row.
+fn labelled_rows(label: &str, text: &str, width: usize) -> Vec<String> {
+    let mut rows = Vec::new();
+    for (index, row) in wrapped(text, width.saturating_sub(MARGIN)).into_iter().enumerate() {
+        let margin = if index == 0 { label } else { "" };
+        rows.push(format!("{margin:<MARGIN$}{row}"));
+    }
+    rows
 }
 
 /// Joins two texts with a colon, unless one is empty.

@@ -1,6 +1,15 @@
 //! The calls from each service to each of its dependencies: their rate, and why they failed.
 //!
 //! The table shows how much one request is amplified, and which caller gives up first.
+//!
+//! ```text
+//!               baseline   peak  attempts             queue
+//! calls            per s  per s      sent  timeouts    full  errors
+//! api → orders      18.5  200.8     7,012                     6,588
+//! orders → db       18.5  608.0    20,235     9,329  10,498
+//! ```
+//!
+//! A `CallCounter` observes each record of the trace, and then produces the `Traffic`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -35,6 +44,7 @@ struct Dependency {
     sent: u64,
     #[serde(serialize_with = "serialize_failures")]
     failures: SmallMap<CallFailure, u64>,
+    /// Duplicate attempts that were sent because the first was slow.
     hedges: u64,
     /// Calls that failed, and were replaced by a call to the fallback.
     fallbacks: u64,
@@ -48,30 +58,34 @@ struct Dependency {
 
 fn serialize_failures<S: Serializer>(
     counts: &SmallMap<CallFailure, u64>,
-    to: S,
+    serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    to.collect_map(counts.iter().map(|(why, count)| (failure_id(*why), count)))
+    serializer.collect_map(counts.iter().map(|(why, count)| (failure_id(*why), count)))
 }
 
 /// Call statistics for every caller and callee pair in a run.
 #[derive(Debug, Default, Serialize)]
 #[serde(transparent)]
-pub(super) struct Traffic(Vec<Dependency>);
+pub(super) struct Traffic {
+    dependencies: Vec<Dependency>,
+}
 
 /// Accumulates call statistics from the records of a full trace.
 pub(super) struct CallCounter<'a> {
-    layout: &'a ServiceGraph,
+    graph: &'a ServiceGraph,
     /// Call statistics, keyed by the service indices of caller and callee.
     dependencies: SmallMap<(usize, usize), Dependency>,
     first_fault: Option<Instant>,
 }
 
 impl CallCounter<'_> {
-    pub(super) fn new(layout: &ServiceGraph) -> CallCounter<'_> {
-        CallCounter { layout, dependencies: SmallMap::new(), first_fault: None }
+    pub(super) fn new(graph: &ServiceGraph) -> CallCounter<'_> {
+        CallCounter { graph, dependencies: SmallMap::new(), first_fault: None }
     }
 
     pub(super) fn observe(&mut self, record: &Record) {
+        // Find the service that the record's call went to. `Pulled` means that a fault took effect,
+        // which ends the period in which the baseline is measured.
         let callee = match record.what {
             EventKind::Pulled { .. } => {
                 self.first_fault.get_or_insert(record.at);
@@ -86,47 +100,73 @@ impl CallCounter<'_> {
             ) => service,
             _ => return,
         };
-        let caller = record.who.and_then(|who| self.layout.index_of(who));
-        let Some(pair) = caller.zip(self.layout.index_of(callee)) else { return };
+        let Some(from) = record.who.and_then(|caller| self.graph.index_of(caller)) else { return };
+        let Some(to) = self.graph.index_of(callee) else { return };
         // The request of a health check goes to its own service, which is no dependency.
-        if pair.0 == pair.1 && !self.layout.parts[pair.0].needs.contains(&pair.1) {
+        let is_health_check = from == to && !self.graph.parts[from].needs.contains(&to);
+        if is_health_check {
             return;
         }
-        let counts = self.dependencies.entry(pair).or_default();
+
+        let dependency = self.dependencies.entry((from, to)).or_default();
         match record.what {
-            EventKind::Call(CallEvent::Failed { why, .. }) => {
-                *counts.failures.entry(why).or_default() += 1;
-                counts.timeouts += u64::from(why == CallFailure::Timeout);
-            }
-            EventKind::Call(CallEvent::Hedged { .. }) => counts.hedges += 1,
-            EventKind::Call(CallEvent::FellBack { .. }) => counts.fallbacks += 1,
-            EventKind::Call(CallEvent::Skipped { .. }) => counts.skipped += 1,
-            _ => {
-                counts.sent += 1;
-                counts.sent_before_fault += u64::from(self.first_fault.is_none());
-                *counts.sent_by_second.entry(record.at.0 / SECOND.0).or_default() += 1;
-            }
+            EventKind::Call(CallEvent::Failed { why, .. }) => dependency.count_failure(why),
+            EventKind::Call(CallEvent::Hedged { .. }) => dependency.hedges += 1,
+            EventKind::Call(CallEvent::FellBack { .. }) => dependency.fallbacks += 1,
+            EventKind::Call(CallEvent::Skipped { .. }) => dependency.skipped += 1,
+            // The only other record that gets here is a request being sent.
+            _ => dependency.count_attempt(record.at, self.first_fault.is_none()),
         }
     }
 
+    /// Converts the counts to rates, for a run that ended at `end`.
     pub(super) fn finish(self, end: Instant) -> Traffic {
-        let per_second =
-            |count: u64, micros: u64| round_to_tenths(count as f64 * 1e6 / micros.max(1) as f64);
-        let name = |index: usize| self.layout.parts[index].name.clone();
-        let finish = |((from, to), counts): ((usize, usize), Dependency)| {
-            let seconds = &counts.sent_by_second;
-            let window = |first: &u64| seconds.range(*first..first + WINDOW.0 / SECOND.0);
-            let peak = seconds.keys().map(|first| window(first).map(|it| it.1).sum()).max();
-            Dependency {
-                from: name(from),
-                to: name(to),
-                baseline: per_second(counts.sent_before_fault, self.first_fault.unwrap_or(end).0),
-                peak: per_second(peak.unwrap_or(0), end.0.min(WINDOW.0)),
+        let micros_before_fault = self.first_fault.unwrap_or(end).0;
+        let window_micros = end.0.min(WINDOW.0);
+
+        let mut dependencies = Vec::new();
+        for ((from, to), counts) in self.dependencies {
+            dependencies.push(Dependency {
+                from: self.graph.parts[from].name.clone(),
+                to: self.graph.parts[to].name.clone(),
+                baseline: per_second(counts.sent_before_fault, micros_before_fault),
+                peak: per_second(counts.sent_in_busiest_window(), window_micros),
                 ..counts
-            }
-        };
-        Traffic(self.dependencies.into_iter().map(finish).collect())
+            });
+        }
+        Traffic { dependencies }
     }
+}
+
+impl Dependency {
+    fn count_attempt(&mut self, at: Instant, is_before_fault: bool) {
+        self.sent += 1;
+        if is_before_fault {
+            self.sent_before_fault += 1;
+        }
+        *self.sent_by_second.entry(at.0 / SECOND.0).or_default() += 1;
+    }
+
+    fn count_failure(&mut self, why: CallFailure) {
+        *self.failures.entry(why).or_default() += 1;
+        if why == CallFailure::Timeout {
+            self.timeouts += 1;
+        }
+    }
+
+    fn sent_in_busiest_window(&self) -> u64 {
+        let window_seconds = WINDOW.0 / SECOND.0;
+        let mut peak: u64 = 0;
+        for &start in self.sent_by_second.keys() {
+            let window = self.sent_by_second.range(start..start + window_seconds);
+            peak = peak.max(window.map(|(_, sent)| sent).sum());
+        }
+        peak
+    }
+}
+
+fn per_second(count: u64, micros: u64) -> f64 {
+    round_to_tenths(count as f64 * 1e6 / micros.max(1) as f64)
 }
 
 /// Returns the two-line column heading for a cause of failed calls.
@@ -146,7 +186,7 @@ const fn heading(why: CallFailure) -> [&'static str; 2] {
 
 impl Traffic {
     fn column(&self, heading: [&str; 2], cell: impl Fn(&Dependency) -> String) -> Vec<String> {
-        heading.map(str::to_owned).into_iter().chain(self.0.iter().map(cell)).collect()
+        heading.map(str::to_owned).into_iter().chain(self.dependencies.iter().map(cell)).collect()
     }
 
     /// Returns a column of counts with the zeros left blank, or `None` if all are zero.
@@ -155,31 +195,37 @@ impl Traffic {
         heading: [&str; 2],
         count: impl Fn(&Dependency) -> u64,
     ) -> Option<Vec<String>> {
-        let cell = |it: &Dependency| {
-            if count(it) > 0 { english::thousands(count(it)) } else { String::new() }
-        };
-        self.0.iter().any(|it| count(it) > 0).then(|| self.column(heading, cell))
+        if self.dependencies.iter().all(|row| count(row) == 0) {
+            return None;
+        }
+        Some(self.column(heading, |row| match count(row) {
+            0 => String::new(),
+            number => english::thousands(number),
+        }))
     }
 }
 
 impl Display for Traffic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.is_empty() {
+        if self.dependencies.is_empty() {
             return Ok(());
         }
         let mut columns = vec![
-            self.column(["", "calls"], |it| format!("{} → {}", it.from, it.to)),
-            self.column(["baseline", "per s"], |it| format!("{:.1}", it.baseline)),
-            self.column(["peak", "per s"], |it| format!("{:.1}", it.peak)),
-            self.column(["attempts", "sent"], |it| english::thousands(it.sent)),
+            self.column(["", "calls"], |row| format!("{} → {}", row.from, row.to)),
+            self.column(["baseline", "per s"], |row| format!("{:.1}", row.baseline)),
+            self.column(["peak", "per s"], |row| format!("{:.1}", row.peak)),
+            self.column(["attempts", "sent"], |row| english::thousands(row.sent)),
         ];
-        let reasons: BTreeSet<_> = self.0.iter().flat_map(|it| it.failures.keys()).collect();
-        columns.extend(reasons.into_iter().filter_map(|why| {
-            self.count_column(heading(*why), |it| it.failures.get(why).copied().unwrap_or(0))
-        }));
-        columns.extend(self.count_column(["", "hedges"], |it| it.hedges));
-        columns.extend(self.count_column(["", "fallbacks"], |it| it.fallbacks));
-        columns.extend(self.count_column(["", "skipped"], |it| it.skipped));
+
+        let reasons: BTreeSet<_> =
+            self.dependencies.iter().flat_map(|row| row.failures.keys()).collect();
+        for why in reasons {
+            let failures = |row: &Dependency| row.failures.get(why).copied().unwrap_or(0);
+            columns.extend(self.count_column(heading(*why), failures));
+        }
+        columns.extend(self.count_column(["", "hedges"], |row| row.hedges));
+        columns.extend(self.count_column(["", "fallbacks"], |row| row.fallbacks));
+        columns.extend(self.count_column(["", "skipped"], |row| row.skipped));
         write!(f, "\n{}", table(&columns))
     }
 }

@@ -1,4 +1,9 @@
-//! The parts of a run's output that only a service graph has.
+//! The parts of a run's output that only a service graph has. A *service graph* is a scenario of
+//! services that call each other.
+//!
+//! Its *service levels* are what users saw: success rate and latency. `service_level_tables`,
+//! `levels_chart` and `service_levels_json` format them. Its `Internals` are what happened between
+//! and inside the services.
 
 mod call_statistics;
 pub(crate) mod levels_chart;
@@ -31,9 +36,9 @@ impl Internals {
     /// Collects the statistics by rerunning the session, because a session keeps only its newest
     /// trace records.
     pub(crate) fn of(session: &Session) -> Internals {
-        let Some(layout) = session.scenario().service_graph() else { return Internals::default() };
-        let mut calls = call_statistics::CallCounter::new(&layout);
-        let mut operations = queues_and_scaling::OperationsCollector::new(&layout);
+        let Some(graph) = session.scenario().service_graph() else { return Internals::default() };
+        let mut calls = call_statistics::CallCounter::new(&graph);
+        let mut operations = queues_and_scaling::OperationsCollector::new(&graph);
         let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
         trial.run(session.clock(), |record, _| {
             calls.observe(record);

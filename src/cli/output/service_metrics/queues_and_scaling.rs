@@ -1,8 +1,19 @@
 //! Message queues, liveness restarts, autoscaling and expired requests in a run.
+//!
+//! An `OperationsCollector` observes each record of a service graph's trace, and produces the
+//! `Operations`. They are written as JSON, or as labelled lines:
+//!
+//! ```text
+//! autoscaling  web: 3 replicas at the start, 8 at 15.5 s
+//! ```
+//!
+//! A *liveness restart* is the restart of an instance that failed its liveness probe. A queue's
+//! *backlog* is its unacknowledged messages, and a *dead letter* is a message that it gave up on.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
+use itertools::Itertools;
 use serde::Serialize;
 
 use crate::cli::output::text_layout::definitions;
@@ -10,6 +21,7 @@ use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::service_levels::percentile;
 use crate::oracles::finding::format_rounded;
+use crate::protocols::mesh::ResolvedService;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallEvent, EventKind, InstanceEvent, Instant, ProtocolEvent, Record, Span,
@@ -37,6 +49,7 @@ struct Queue {
     age_p99_us: Option<u64>,
     #[serde(skip)]
     ages: Vec<Span>,
+    /// The current backlog of each instance of the queue.
     #[serde(skip)]
     backlogs: SmallMap<Address, u32>,
 }
@@ -67,53 +80,63 @@ pub(super) struct Operations {
 
 /// Collects [`Operations`] from a full trace.
 pub(super) struct OperationsCollector<'a> {
-    layout: &'a ServiceGraph,
+    graph: &'a ServiceGraph,
     operations: Operations,
+    /// The instances that the autoscaler is not using at the moment.
     standby: BTreeSet<Address>,
 }
 
 impl OperationsCollector<'_> {
-    pub(super) fn new(layout: &ServiceGraph) -> OperationsCollector<'_> {
-        OperationsCollector { layout, operations: Operations::default(), standby: BTreeSet::new() }
+    pub(super) fn new(graph: &ServiceGraph) -> OperationsCollector<'_> {
+        OperationsCollector { graph, operations: Operations::default(), standby: BTreeSet::new() }
     }
 
     pub(super) fn observe(&mut self, record: &Record) {
-        let Some((who, service)) = record.who.and_then(|who| Some((who, self.layout.of(who)?)))
-        else {
-            return;
-        };
-        let (name, at_us, all) = (|| service.name.clone(), record.at.0, &mut self.operations);
+        let Some(instance) = record.who else { return };
+        let Some(service) = self.graph.of(instance) else { return };
+        let operations = &mut self.operations;
         match record.what {
-            EventKind::Call(CallEvent::Expired) => *all.expired.entry(name()).or_default() += 1,
+            EventKind::Call(CallEvent::Expired) => {
+                *operations.expired.entry(service.name.clone()).or_default() += 1;
+            }
             EventKind::Call(event) if service.spec.message_queue.is_some() => {
-                all.queues.entry(name()).or_default().observe(who, event, record.at);
+                let queue = operations.queues.entry(service.name.clone()).or_default();
+                queue.observe(instance, event, record.at);
             }
             EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Restarted(_))) => {
-                let instance = who.to_string();
-                all.restarts.entry(name()).or_default().push(Restart { instance, at_us });
+                let restart = Restart { instance: instance.to_string(), at_us: record.at.0 };
+                operations.restarts.entry(service.name.clone()).or_default().push(restart);
             }
-            EventKind::Noted(ProtocolEvent::Instance(
-                event @ (InstanceEvent::Standby | InstanceEvent::Added { .. }),
-            )) => {
-                match event {
-                    InstanceEvent::Standby => self.standby.insert(who),
-                    _ => self.standby.remove(&who),
-                };
-                let replicas = service.copies().filter(|it| !self.standby.contains(it)).count();
-                let history = all.autoscaling.entry(name()).or_default();
-                let same = history.pop_if(|last| at_us - last.at_us < SCALING_MERGE_WINDOW.0);
-                if history.last().is_none_or(|last| last.replicas != replicas) {
-                    history.push(Scaling { at_us: same.map_or(at_us, |it| it.at_us), replicas });
-                }
+            EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Standby)) => {
+                self.standby.insert(instance);
+                self.record_scaling(service, record.at);
+            }
+            EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Added { .. })) => {
+                self.standby.remove(&instance);
+                self.record_scaling(service, record.at);
             }
             _ => {}
         }
     }
 
+    /// Adds the service's current replica count to its history, if the count has changed.
+    fn record_scaling(&mut self, service: &ResolvedService, now: Instant) {
+        let replicas = service.copies().filter(|instance| !self.standby.contains(instance)).count();
+        let history = self.operations.autoscaling.entry(service.name.clone()).or_default();
+
+        // Each instance reports its own change, so one scaling step can be several events. Merge
+        // them: replace a recent entry, and keep its time.
+        let recent = history.pop_if(|last| now.0 - last.at_us < SCALING_MERGE_WINDOW.0);
+        let at_us = recent.map_or(now.0, |recent| recent.at_us);
+        if history.last().is_none_or(|last| last.replicas != replicas) {
+            history.push(Scaling { at_us, replicas });
+        }
+    }
+
     pub(super) fn finish(mut self) -> Operations {
         for queue in self.operations.queues.values_mut() {
-            [queue.age_p50_us, queue.age_p99_us] =
-                [50, 99].map(|percent| percentile(&mut queue.ages, percent).map(|age| age.0));
+            queue.age_p50_us = percentile(&mut queue.ages, 50).map(|age| age.0);
+            queue.age_p99_us = percentile(&mut queue.ages, 99).map(|age| age.0);
         }
         self.operations
     }
@@ -121,57 +144,70 @@ impl OperationsCollector<'_> {
 
 impl Queue {
     fn observe(&mut self, instance: Address, event: CallEvent, at: Instant) {
-        let own = self.backlogs.entry(instance).or_default();
+        let instance_backlog = self.backlogs.entry(instance).or_default();
         match event {
-            CallEvent::Enqueued { backlog } => (*own, self.enqueued) = (backlog, self.enqueued + 1),
+            CallEvent::Enqueued { backlog } => {
+                *instance_backlog = backlog;
+                self.enqueued += 1;
+            }
             CallEvent::Acknowledged { backlog, age } => {
-                (*own, self.acknowledged) = (backlog, self.acknowledged + 1);
+                *instance_backlog = backlog;
+                self.acknowledged += 1;
                 self.ages.push(age);
             }
             CallEvent::DeadLettered => {
-                (*own, self.dead_letters) = (own.saturating_sub(1), self.dead_letters + 1);
+                // This event does not report the backlog, so subtract the message here.
+                *instance_backlog = instance_backlog.saturating_sub(1);
+                self.dead_letters += 1;
             }
             CallEvent::Requeued => self.redeliveries += 1,
             _ => return,
         }
+
         self.backlog = self.backlogs.values().copied().map(u64::from).sum();
         if self.backlog > self.peak_backlog {
-            (self.peak_backlog, self.peak_at_us, self.drained_at_us) = (self.backlog, at.0, None);
+            self.peak_backlog = self.backlog;
+            self.peak_at_us = at.0;
+            self.drained_at_us = None;
         } else if self.backlog == 0 {
             self.drained_at_us.get_or_insert(at.0);
         }
     }
 
     fn describe(&self) -> String {
-        let end = match self.drained_at_us {
+        let mut parts = vec![english::count(self.enqueued, "message"), self.describe_backlog()];
+        if let (Some(p50), Some(p99)) = (self.age_p50_us, self.age_p99_us) {
+            let [p50, p99] = [p50, p99].map(|age| format_rounded(Span(age)));
+            parts.push(format!("age when acknowledged p50 {p50}, p99 {p99}"));
+        }
+        if self.redeliveries > 0 {
+            let noun = english::agree(self.redeliveries, "redelivery", "redeliveries");
+            parts.push(format!("{} {noun}", english::thousands(self.redeliveries)));
+        }
+        if self.dead_letters > 0 {
+            parts.push(english::count(self.dead_letters, "dead letter"));
+        }
+        parts.join("; ")
+    }
+
+    fn describe_backlog(&self) -> String {
+        let peak = english::thousands(self.peak_backlog);
+        let ending = match self.drained_at_us {
             Some(at) => format!("drained at {}", format_seconds(at)),
             None => format!("{} left at the end", english::thousands(self.backlog)),
         };
-        let (peak, at) = (english::thousands(self.peak_backlog), format_seconds(self.peak_at_us));
-        let messages = english::count(self.enqueued, "message");
-        let mut parts = vec![format!("{messages}; peak backlog {peak} at {at}, {end}")];
-        parts.extend(self.age_p50_us.zip(self.age_p99_us).map(|(p50, p99)| {
-            let [p50, p99] = [p50, p99].map(|age| format_rounded(Span(age)));
-            format!("age when acknowledged p50 {p50}, p99 {p99}")
-        }));
-        match self.redeliveries {
-            0 => {}
-            1 => parts.push("1 redelivery".to_owned()),
-            many => parts.push(format!("{} redeliveries", english::thousands(many))),
-        }
-        parts.extend(
-            (self.dead_letters > 0).then(|| english::count(self.dead_letters, "dead letter")),
-        );
-        parts.join("; ")
+        format!("peak backlog {peak} at {}, {ending}", format_seconds(self.peak_at_us))
     }
 }
 
+/// Formats a time in seconds, rounded down to a tenth.
 fn format_seconds(micros: u64) -> String {
     format!("{} s", (micros / 100_000) as f64 / 10.0)
 }
 
 fn describe_restarts(restarts: &[Restart]) -> String {
-    let instances: BTreeSet<&str> = restarts.iter().map(|it| it.instance.as_str()).collect();
+    let instances: BTreeSet<&str> =
+        restarts.iter().map(|restart| restart.instance.as_str()).collect();
     let period = match restarts {
         [first, .., last] => {
             format!("from {} to {}", format_seconds(first.at_us), format_seconds(last.at_us))
@@ -179,46 +215,56 @@ fn describe_restarts(restarts: &[Restart]) -> String {
         [only] => format!("at {}", format_seconds(only.at_us)),
         [] => return String::new(),
     };
-    let restarts = english::count(restarts.len(), "restart");
     format!(
-        "{restarts} of {} by the liveness probe, {period}",
+        "{} of {} by the liveness probe, {period}",
+        english::count(restarts.len(), "restart"),
         english::count(instances.len(), "instance")
     )
 }
 
 fn describe_scaling(history: &[Scaling]) -> String {
-    let describe = |(index, step): (usize, &Scaling)| match index {
-        0 => format!("{} at the start", english::count(step.replicas, "replica")),
-        _ => format!("{} at {}", step.replicas, format_seconds(step.at_us)),
-    };
-    let mut steps: Vec<String> = history.iter().enumerate().map(describe).collect();
+    let Some((initial, changes)) = history.split_first() else { return String::new() };
+    let start = format!("{} at the start", english::count(initial.replicas, "replica"));
+    if changes.is_empty() {
+        return format!("{start}, and no change");
+    }
+
+    let mut steps = vec![start];
+    for change in changes {
+        steps.push(format!("{} at {}", change.replicas, format_seconds(change.at_us)));
+    }
     if steps.len() > SCALINGS_MAX {
-        let peak = history.iter().map(|step| step.replicas).max().unwrap_or(0);
+        // Keep the first steps and the last, with a summary of the others between them. The summary
+        // and the last step take two of the `SCALINGS_MAX` places.
         let omitted = SCALINGS_MAX - 2..steps.len() - 1;
+        let peak = history.iter().map(|step| step.replicas).max().unwrap_or(0);
         let summary = format!("{} more changes (at most {peak} replicas)", omitted.len());
         steps.splice(omitted, [summary]);
     }
-    if history.len() == 1 { format!("{}, and no change", steps[0]) } else { steps.join(", ") }
+    steps.join(", ")
 }
 
 impl Display for Operations {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut rows: Vec<(&str, String)> = Vec::new();
-        let mut add =
-            |label, name: &str, text: String| rows.push((label, format!("{name}: {text}")));
-        self.queues.iter().for_each(|(name, it)| add("message queue", name, it.describe()));
-        self.restarts.iter().for_each(|(name, it)| add("restarts", name, describe_restarts(it)));
-        self.autoscaling
-            .iter()
-            .for_each(|(name, it)| add("autoscaling", name, describe_scaling(it)));
+        for (service, queue) in &self.queues {
+            rows.push(("message queue", format!("{service}: {}", queue.describe())));
+        }
+        for (service, restarts) in &self.restarts {
+            rows.push(("restarts", format!("{service}: {}", describe_restarts(restarts))));
+        }
+        for (service, history) in &self.autoscaling {
+            rows.push(("autoscaling", format!("{service}: {}", describe_scaling(history))));
+        }
         if !self.expired.is_empty() {
-            let each = self
+            let counts = self
                 .expired
                 .iter()
-                .map(|(name, it)| format!("{} at {name}", english::thousands(*it)));
-            let each = each.collect::<Vec<_>>().join(", ");
-            rows.push(("expired", format!("requests dropped past their deadline: {each}")));
+                .map(|(service, count)| format!("{} at {service}", english::thousands(*count)))
+                .join(", ");
+            rows.push(("expired", format!("requests dropped past their deadline: {counts}")));
         }
+
         if rows.is_empty() { Ok(()) } else { write!(f, "\n{}", definitions(0, &rows)) }
     }
 }

@@ -1,4 +1,7 @@
 //! Service levels and objectives as JSON. `docs/json.md` describes the fields.
+//!
+//! A *service level* is the success rate and latency of a group of requests: all of them, one
+//! request type (a `Kind`) or one traffic source. An *objective* (SLO) is a target for it.
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
@@ -28,26 +31,37 @@ pub(crate) struct Levels {
 
 impl Levels {
     pub(crate) fn of(levels: &ServiceLevels, slo: &Slo) -> Levels {
-        let kinds =
-            levels.levels.iter().filter(|level| matches!(level.group, RequestGroup::Kind(_)));
-        let kinds: Vec<Json> = kinds.map(totals).collect();
-        let periods = levels.faults.iter();
+        let kinds: Vec<Json> = levels
+            .levels
+            .iter()
+            .filter(|level| matches!(level.group, RequestGroup::Kind(_)))
+            .map(totals)
+            .collect();
+        let fault_periods = levels
+            .faults
+            .iter()
+            .map(
+                |period| json!({ "start_us": period.start.0, "end_us": period.end.map(|at| at.0) }),
+            )
+            .collect();
         Levels {
             kinds: if kinds.len() > 1 { kinds } else { Vec::new() },
-            fault_periods: periods
-                .map(|it| json!({ "start_us": it.start.0, "end_us": it.end.map(|end| end.0) }))
-                .collect(),
-            groups: levels.levels.iter().map(|it| level(levels, it)).collect(),
+            fault_periods,
+            groups: levels.levels.iter().map(|level| request_group(levels, level)).collect(),
             slo: levels.check_objectives(slo).iter().map(judgement).collect(),
         }
     }
 }
 
+/// Converts one request type to an entry of `kinds`.
 fn totals(level: &GroupServiceLevel) -> Json {
     let stats = level.whole_run;
+    // Overdue requests are still in flight, and are not counted here.
     let ended = stats.requests - stats.overdue;
+    // The released format calls the default request type `ordinary`.
+    let is_default_kind = level.group == RequestGroup::Kind(Kind(0)) && level.name == "default";
     json!({
-        "kind": if level.group == RequestGroup::Kind(Kind(0)) && level.name == "default" { "ordinary" } else { &level.name },
+        "kind": if is_default_kind { "ordinary" } else { &level.name },
         "calls": ended,
         "answered_percent": round_to_tenths(100.0 * stats.succeeded as f64 / ended.max(1) as f64),
         "median_us": stats.p50.unwrap_or_default().0,
@@ -55,10 +69,13 @@ fn totals(level: &GroupServiceLevel) -> Json {
     })
 }
 
-fn level(levels: &ServiceLevels, level: &GroupServiceLevel) -> Json {
-    let step = Span::secs(levels.now.0.div_ceil(Span::secs(POINTS_MAX).0).max(1));
+/// Converts the service level of all requests, of one request type or of one traffic source.
+fn request_group(levels: &ServiceLevels, level: &GroupServiceLevel) -> Json {
+    // Use the fewest whole seconds per point that fit the run into `POINTS_MAX` points.
+    let seconds_per_point = levels.now.0.div_ceil(Span::secs(POINTS_MAX).0).max(1);
+    let step = Span::secs(seconds_per_point);
     let series = levels.series(level.group, Instant::ZERO, step);
-    let (recovery, time) = match level.recovery {
+    let (recovery, recovery_us) = match level.recovery {
         Recovery::Unknown | Recovery::Unconfirmed => ("unknown", None),
         Recovery::Unaffected => ("not_affected", None),
         Recovery::DuringFault(time) => ("during_fault", Some(time.0)),
@@ -77,7 +94,7 @@ fn level(levels: &ServiceLevels, level: &GroupServiceLevel) -> Json {
         "during": stats(&level.during),
         "after": stats(&level.after),
         "recovery": recovery,
-        "recovery_us": time,
+        "recovery_us": recovery_us,
         "series_step_us": step.0,
         "series": series.iter().map(stats).collect::<Vec<_>>(),
     })
@@ -91,8 +108,8 @@ pub(crate) fn stats(stats: &Stats) -> Json {
         "overdue": stats.overdue,
         "pending": stats.pending,
         "success_rate": stats.success_rate(),
-        "p50_us": stats.p50.map(|it| it.0),
-        "p99_us": stats.p99.map(|it| it.0),
+        "p50_us": stats.p50.map(|latency| latency.0),
+        "p99_us": stats.p99.map(|latency| latency.0),
     })
 }
 
@@ -106,6 +123,7 @@ fn value(value: Value) -> Json {
     }
 }
 
+/// Converts an objective, with its target, its measured value and whether it was met.
 pub(crate) fn judgement(judgement: &ObjectiveResult) -> Json {
     json!({
         "name": judgement.name,

@@ -74,7 +74,7 @@ fn holds(
         }
         D::RefusesVote(peer, _)
         | D::RejectsStaleLeader(peer)
-        | D::AcceptsStalePrimary { old: peer, .. } => is_from(peer),
+        | D::AcceptsStalePrimary { primary: peer, .. } => is_from(peer),
         D::SplitsVote(rival) => {
             let term = before?.1;
             [who, rival]

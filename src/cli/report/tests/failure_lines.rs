@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::causes::tests::{RawRequest, Trace, Verdicts, nodes_in};
 use crate::cli::explain_run::ExplainedChain;
-use crate::cli::report::collect_run_data::Measured;
+use crate::cli::report::collect_run_data::Measurements;
 use crate::cli::report::count_impact::{Impact, ImpactUnit};
-use crate::cli::report::describe_faults::Injected;
+use crate::cli::report::describe_faults::InjectedFault;
 use crate::cli::report::group_violations::{ViolationGroup, incidents};
 use crate::cli::report::incident_section::ReportContext;
+use crate::cli::report::summary_line::ExpectationCounts;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::Grade;
 use crate::lab::{Fault, Names, Session};
@@ -63,12 +64,13 @@ fn is_lost(trace: &Trace, write: &RawRequest) -> bool {
 fn is_supported(trace: &Trace, impact: &Impact<'_>) -> bool {
     let (slo, end) = (trace.scenario.bounds.on_time, trace.end);
     let ended = |is_harmed: &dyn Fn(&RawRequest) -> bool| {
-        let harmed =
-            trace.client_requests().filter(|it| it.has_ended_in(impact.period) && is_harmed(it));
+        let harmed = trace.client_requests().filter(|it| {
+            it.has_ended_in((impact.period.start, impact.period.end)) && is_harmed(it)
+        });
         let ends: Vec<_> = harmed.filter_map(|it| Some(it.ended?.0)).collect();
         ends.len() as u64 >= impact.count
-            && ends.contains(&impact.period.0)
-            && ends.contains(&impact.period.1)
+            && ends.contains(&impact.period.start)
+            && ends.contains(&impact.period.end)
     };
     let count = |is_harmed: &dyn Fn(&RawRequest) -> bool| {
         trace.client_requests().filter(|it| is_harmed(it)).count() as u64
@@ -152,7 +154,7 @@ pub(super) fn check(
     trace: &Trace,
     explained: &[ExplainedChain],
 ) {
-    let run = Measured::of_session(session);
+    let run = Measurements::of_session(session);
     let incidents = incidents(&run, &explained.iter().map(|it| &it.chain).collect::<Vec<_>>());
     let impacts: Vec<&Impact> = incidents.iter().flat_map(|incident| &incident.impacts).collect();
     for impact in &impacts {
@@ -187,9 +189,10 @@ pub(super) fn check(
             || format!("{unit:?}: {said}, but {found}"),
         );
     }
-    let faults = Injected::all(session, &run);
+    let faults = InjectedFault::all(session, &run);
     let context = ReportContext { session, run: &run, faults: &faults, services: None, explained };
-    let summary = context.summary(Grade::Ok, &incidents, (0, 0));
+    let summary =
+        context.summary(Grade::Ok, &incidents, ExpectationCounts { unmet: 0, unjudged: 0 });
     if impacts.iter().any(|impact| impact.unit == ImpactUnit::LostWrite) {
         let is_first =
             incidents[0].worst().unit == ImpactUnit::LostWrite && summary.contains("lost");
@@ -226,9 +229,10 @@ fn the_summary_counts_every_failed_request() {
     let trace = Trace::of(&session);
     let failed =
         trace.client_requests().filter(|request| request.is_unanswered() || request.is_rejected());
-    let run = Measured::of_session(&session);
+    let run = Measurements::of_session(&session);
     let context =
         ReportContext { session: &session, run: &run, faults: &[], services: None, explained: &[] };
-    let summary = context.summary(Grade::Unavailable, &[], (0, 0));
+    let summary =
+        context.summary(Grade::Unavailable, &[], ExpectationCounts { unmet: 0, unjudged: 0 });
     assert!(summary.starts_with(&format!("{} ", failed.count())), "{summary}");
 }

@@ -28,7 +28,9 @@ fn check(verdicts: &mut Verdicts, name: &str, session: &Session) {
         let mut analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
         let (chain, reruns) = (analysis.finish(), analysis.reruns());
         verdicts.check_lines(&trace, &analysis);
-        reruns.iter().for_each(|reruns| verdicts.check_confirmation(session, &chain, reruns));
+        if let Some(reruns) = &reruns {
+            verdicts.check_confirmation(session, &chain, reruns);
+        }
         let brief = analysis.brief(session);
         briefs::check(verdicts, &trace, &chain, &brief);
         ExplainedChain { chain, cleared_at: analysis.ends(), probability: None, brief }

@@ -73,12 +73,16 @@ fn alternative_spellings_are_equivalent() {
     let page = page();
     for cells in rows(section(&page, "Values")) {
         let first = with(code(cells[1])[0]);
-        code(cells[2]).iter().for_each(|other| assert_eq!(with(other), first, "{other}"));
+        for other in &code(cells[2]) {
+            assert_eq!(with(other), first, "{other}");
+        }
     }
     let of = |target: &str| with_fault(&format!("CrashStop(node: {target})"));
     for cells in rows(section(&page, "Faults")).filter(|cells| !cells[0].contains(": ")) {
         let first = of(code(cells[0])[0]);
-        code(cells[2]).iter().for_each(|other| assert_eq!(of(other), first, "{other}"));
+        for other in &code(cells[2]) {
+            assert_eq!(of(other), first, "{other}");
+        }
     }
 }
 
