@@ -2,10 +2,8 @@
 //! kind and amount.
 //!
 //! Root-cause analysis and the search for remedies compare runs by this measure. It counts
-//! requests, not findings, because one finding can stand for a whole outage.
-//!
-//! A *finding* is a violation that an oracle (a property checker) reports. A *stall* is a liveness
-//! violation. A *service graph* is a scenario of services that call each other.
+//! requests, and not the findings that oracles report, because one finding can stand for a whole
+//! outage.
 //!
 //! A [`HarmLog`] takes each trace record in `observe`, and the end of the run in `finalize`. It can
 //! then be counted in three ways. For a run with 3 slow and 2 failed requests:
@@ -39,7 +37,7 @@ pub(crate) enum Harm {
     /// A failed request that got no response, not even a rejection. No entry has this kind: such a
     /// request is logged as `Failed`. Query for this kind to count timeouts without rejections.
     Unanswered,
-    /// A violation of this liveness property.
+    /// A stall: a violation of this liveness property.
     Stalled(&'static str),
     /// An incomplete response.
     Partial,
@@ -50,16 +48,23 @@ pub(crate) enum Harm {
 impl Harm {
     /// Returns the harm that a finding reports, or `None` for an internal error.
     pub fn of(finding: &Finding) -> Option<Harm> {
-        let property = finding.property;
-        let is_about_latency =
-            property == latency_slo::KIND.property || property == SLOWDOWN_KIND.property;
         match finding.grade {
             Severity::Deviation => None,
-            Severity::Stall => Some(Harm::Stalled(property)),
-            _ if finding.is_safety() => Some(Harm::Unsafe(property)),
-            _ if is_about_latency => Some(Harm::Slow),
-            _ if property == COMPLETE_RESPONSES.property => Some(Harm::Partial),
-            Severity::Breach | Severity::Failure => Some(Harm::Failed),
+            Severity::Stall => Some(Harm::Stalled(finding.property)),
+            Severity::Breach | Severity::Failure => Some(Harm::of_failure(finding)),
+        }
+    }
+
+    fn of_failure(finding: &Finding) -> Harm {
+        let property = finding.property;
+        if finding.is_safety() {
+            Harm::Unsafe(property)
+        } else if property == latency_slo::KIND.property || property == SLOWDOWN_KIND.property {
+            Harm::Slow
+        } else if property == COMPLETE_RESPONSES.property {
+            Harm::Partial
+        } else {
+            Harm::Failed
         }
     }
 
@@ -152,8 +157,8 @@ struct Entry {
 #[derive(Clone, Debug)]
 pub(crate) struct HarmLog {
     slo: Span,
-    /// The mean latency before the first fault, tracked in scenarios such as service graphs. If
-    /// present, a response is slow only if it exceeds both the SLO and ten times this mean.
+    /// The mean latency before the first fault. Tracked only in a service graph, which is a
+    /// scenario of services that call each other.
     baseline_latency: Option<BaselineLatency>,
     /// The start time of each pending request.
     pending_requests: BTreeMap<Request, Instant>,
@@ -240,28 +245,7 @@ impl HarmLog {
         let request = (call.client, call.serial);
         let Some(began) = self.pending_requests.remove(&request) else { return };
         let latency = ended.since(began);
-
-        let harm = match outcome {
-            None | Some(Outcome::Busy) => Harm::Failed,
-            Some(Outcome::Refused) if self.has_transactions => {
-                if latency > self.slo {
-                    self.late_aborts += 1;
-                }
-                Harm::Failed
-            }
-            Some(Outcome::IN_PART) => Harm::Partial,
-            Some(_) => {
-                if let Some(baseline) = &mut self.baseline_latency {
-                    baseline.record(latency);
-                }
-                let exceeds_baseline =
-                    self.baseline_latency.is_none_or(|baseline| baseline.is_exceeded(latency));
-                if !exceeds_baseline || latency <= self.slo {
-                    return;
-                }
-                Harm::Slow
-            }
-        };
+        let Some(harm) = self.record_outcome(outcome, latency) else { return };
 
         // The clients of a service graph also give up when they get an error, so giving up does not
         // show that there was no response.
@@ -274,6 +258,35 @@ impl HarmLog {
             is_unanswered,
             is_pending: false,
         });
+    }
+
+    /// Updates the count of late aborts and the baseline latency. Returns the harm that the request
+    /// suffered, or `None` if it got a complete response in time.
+    fn record_outcome(&mut self, outcome: Option<Outcome>, latency: Span) -> Option<Harm> {
+        let Some(outcome) = outcome else { return Some(Harm::Failed) };
+
+        let is_abort = outcome == Outcome::Refused && self.has_transactions;
+        if is_abort && latency > self.slo {
+            self.late_aborts += 1;
+        }
+        if is_abort || outcome == Outcome::Busy {
+            return Some(Harm::Failed);
+        }
+        if outcome == Outcome::IN_PART {
+            return Some(Harm::Partial);
+        }
+
+        if let Some(baseline) = &mut self.baseline_latency {
+            baseline.record(latency);
+        }
+        self.is_slow(latency).then_some(Harm::Slow)
+    }
+
+    /// Returns whether a response exceeds the SLO. In a service graph, it must also take more than
+    /// ten times the mean latency before the first fault.
+    fn is_slow(&self, latency: Span) -> bool {
+        latency > self.slo
+            && self.baseline_latency.is_none_or(|baseline| baseline.is_exceeded(latency))
     }
 
     fn is_service_graph(&self) -> bool {

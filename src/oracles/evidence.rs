@@ -8,7 +8,7 @@ use super::errors::{agreement, state_machine_safety, validity};
 use super::failures::available;
 use super::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE, WINDOW_REQUESTS_MIN};
 use super::progress::consensus_progress;
-use super::{GroundTruth, Severity};
+use super::{GroundTruth, Kind, Severity};
 use crate::sim::Instant;
 
 /// The reason why a run has not tested a property.
@@ -42,14 +42,9 @@ pub(crate) fn missing_evidence(
     let timeouts = history.totals().unanswered as usize;
     let ended_or_overdue = responses + timeouts + overdue;
 
-    // Without requests, only internal properties can be judged. Progress needs something to work
-    // on, and a rule about decided values needs a decision.
     let has_no_requests = ended_or_overdue + history.waiting() == 0;
     if has_no_requests {
-        let needs_requests = is_seen_by_clients
-            || property == consensus_progress::KIND.property
-            || (is_about_decisions(property) && truth.first_decided().is_none());
-        return needs_requests.then_some(MissingEvidence::Requests);
+        return needs_requests(kind, truth).then_some(MissingEvidence::Requests);
     }
     // An overdue request may still time out, so it is too early to say that availability held.
     if property == available::KIND.property && overdue > 0 {
@@ -65,6 +60,17 @@ pub(crate) fn missing_evidence(
         return Some(MissingEvidence::EnoughRequests(ended_or_overdue));
     }
     None
+}
+
+/// Returns whether a run without requests leaves a property untested. It still tests internal
+/// properties, such as election safety.
+fn needs_requests(kind: &Kind, truth: &GroundTruth) -> bool {
+    let is_seen_by_clients = kind.grade == Severity::Failure;
+    if is_seen_by_clients || kind.property == consensus_progress::KIND.property {
+        return true;
+    }
+    // A rule about decided values needs a decision.
+    is_about_decisions(kind.property) && truth.first_decided().is_none()
 }
 
 /// Returns whether `property` restricts the values that a consensus protocol may decide.

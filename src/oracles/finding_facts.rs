@@ -79,33 +79,37 @@ impl<'a> Evidence<'a> {
 
     /// Returns the nodes that the finding is about: those in the evidence, then the subject.
     pub(crate) fn nodes(&self) -> Vec<Address> {
-        let Finding { subject, event: trigger, .. } = *self.finding;
-        let mut nodes = Vec::new();
-        for record in &self.records {
-            match record.what {
-                // Skip a node that appears in the evidence only for an earlier commit of the entry:
-                // it did nothing wrong. The exception is a finding about conflicting decisions for
-                // a slot, which concerns both deciding nodes.
-                EventKind::Noted(ProtocolEvent::Decided { .. })
-                    if record.id != trigger && !matches!(subject, Subject::Slot(_)) => {}
-                // For a vote, list the candidate that received it. For any other record, list the
-                // node that reported it.
-                EventKind::Noted(ProtocolEvent::Voted { candidate, .. }) => nodes.push(candidate),
-                _ => {
-                    if let Some(source) = record.who
-                        && source.is_node()
-                    {
-                        nodes.push(source);
-                    }
-                }
-            }
-        }
-        match subject {
+        let mut nodes: Vec<Address> =
+            self.records.iter().filter_map(|record| self.involved_node(record)).collect();
+        match self.finding.subject {
             Subject::Node(node) => nodes.push(node),
             Subject::Pair(one, other) => nodes.extend([one, other]),
             _ => {}
         }
         nodes
+    }
+
+    /// Returns the node that one evidence record involves in the finding, if any.
+    fn involved_node(&self, record: &Record) -> Option<Address> {
+        if self.is_blameless_commit(record) {
+            return None;
+        }
+        // A vote involves the candidate that received it, and not the voter.
+        if let EventKind::Noted(ProtocolEvent::Voted { candidate, .. }) = record.what {
+            return Some(candidate);
+        }
+        record.who.filter(|source| source.is_node())
+    }
+
+    /// Returns whether `record` is cited only to show that an entry was committed. For example, if
+    /// n1 commits an entry that a later leader lacks, n1 did nothing wrong.
+    fn is_blameless_commit(&self, record: &Record) -> bool {
+        // If two nodes decide different entries for a slot, the finding concerns both.
+        if matches!(self.finding.subject, Subject::Slot(_)) {
+            return false;
+        }
+        let is_commit = matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { .. }));
+        is_commit && record.id != self.finding.event
     }
 
     /// Returns the read that violated linearizability, or `None` if two reads contradict each

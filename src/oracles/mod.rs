@@ -1,22 +1,20 @@
 //! Oracles, which check properties of a run.
 //!
-//! An oracle processes the trace records in order. It has a global view that no node has, reports
-//! when a violation starts and ends, and cites a minimal set of records as evidence. `OracleSet`
-//! runs the oracles and maintains the `GroundTruth` that they share.
-//!
-//! Non-goals: reading node state or a clock (records are the only input), and finding causes (see
-//! `causes`). Oracles receive no message records, so verdicts do not depend on whether messages are
-//! traced.
-//!
-//! CONTRIBUTING.md says how to add an oracle.
+//! An oracle processes the trace records in order. It can consult the [`GroundTruth`], the actual
+//! state of the whole cluster, which no node can see. When its property is violated, the oracle
+//! raises a [`Finding`], which cites a minimal set of records as evidence. An [`OracleSet`] runs
+//! the oracles of a run, and sums up each property in a [`Verdict`].
 //!
 //! ```text
 //! trace record --> GroundTruth --> each subscribed Oracle --> Signal (start or end) --> Verdict
 //! ```
 //!
-//! The *ground truth* is the actual state of the cluster, rebuilt from the records. A *finding*
-//! describes one violation, and a *verdict* sums up one property. Each oracle is declared by a
-//! [`Kind`], and listed in [`ORACLES`].
+//! Each oracle is declared by a [`Kind`], and listed in [`ORACLES`]. CONTRIBUTING.md says how to
+//! add one.
+//!
+//! Non-goals: reading node state or a clock (records are the only input), and finding causes (see
+//! `causes`). Oracles receive no message records, so verdicts do not depend on whether messages are
+//! traced.
 
 pub(crate) mod client_harm;
 pub(crate) mod display_names;
@@ -25,10 +23,12 @@ pub(crate) mod evidence;
 pub mod failures;
 pub mod finding;
 pub(crate) mod finding_facts;
+mod misbehaviour;
 mod oracle_set;
 pub mod progress;
 pub mod run_failure_impact;
 pub mod state;
+mod subscribers;
 #[cfg(test)]
 mod test_support;
 
@@ -114,7 +114,7 @@ impl Subscriptions {
     pub const LOAD: Subscriptions = Subscriptions(1 << 11);
     /// Subscribes to the records needed to detect work that is done twice: a write that is applied
     /// again, and the delivery and processing of queued messages.
-    pub(crate) const WORK: Subscriptions = Subscriptions(1 << 12);
+    pub(crate) const REPEATED_WORK: Subscriptions = Subscriptions(1 << 12);
     /// Subscribes to probe requests from monitors, which are kept separate from client requests.
     pub const PROBES: Subscriptions = Subscriptions(1 << 14);
     /// Subscribes to node health, as observed by clients and reported by monitors.
@@ -139,7 +139,7 @@ impl Subscriptions {
     const fn of(record: &Record) -> Subscriptions {
         match &record.what {
             EventKind::Call(CallEvent::Decision(decision)) if decision.kind.shows_work() => {
-                Subscriptions::WORK
+                Subscriptions::REPEATED_WORK
             }
             EventKind::Sent { .. }
             | EventKind::Delivered { .. }
@@ -254,15 +254,17 @@ pub trait Oracle: Send + Sync + Debug {
     /// Returns an independent copy of the oracle.
     fn fork(&self) -> Box<dyn Oracle>;
 
-    /// Returns whether the run counts as stalled at `now`. Called only for oracles of severity
-    /// `Stall`.
+    /// Returns whether the run counts as stalled at `now`, that is, as failing to make progress.
+    /// Called only for liveness oracles, whose severity is `Stall`.
     fn stalled(&self, _now: Instant) -> bool {
         false
     }
 
-    /// Returns whether to report a stall even though the cluster is still within its recovery time
-    /// after a fault. This is true if the run had already stalled with no fault to explain it, or
-    /// if the oracle's time bound applies regardless of faults.
+    /// Returns whether a stall counts even while the cluster is recovering from a recent fault.
+    ///
+    /// By default it does, which suits a time bound that applies regardless of faults. An oracle
+    /// that allows time for recovery returns `true` only if the cluster has already failed to
+    /// recover once in this run.
     fn unforgiven(&self, now: Instant) -> bool {
         self.stalled(now)
     }

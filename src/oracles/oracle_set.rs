@@ -1,10 +1,9 @@
-//! Runs a set of oracles: dispatches records to them, collects their signals, and computes
-//! verdicts.
+//! Runs the oracles (property checkers) of one run.
 //!
-//! An *oracle* checks one property. It *signals* the start and the end of each violation, which a
-//! *finding* describes. A *verdict* sums up a property over the run so far. The *ground truth* is
-//! the actual state of the cluster, which is rebuilt from the trace records and shared by all
-//! oracles.
+//! `OracleSet::observe` takes one trace record at a time. It updates the `GroundTruth`, the actual
+//! state of the cluster, and passes the record to the oracles that subscribe to it. An oracle
+//! responds with a `Signal` when a violation starts or ends. `OracleSet::verdicts` then sums up
+//! each property over the run so far.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,9 +12,11 @@ use imbl::Vector;
 use smallvec::SmallVec;
 
 use super::finding::{Finding, Severity, Signal, State, Subject, Verdict};
+use super::misbehaviour::newly_byzantine;
 use super::state::scenario_facts::ScenarioFacts;
+use super::subscribers::{OracleIndexes, Subscribers};
 use super::{Bounds, GroundTruth, Kind, ORACLES, Oracle, Subscriptions};
-use crate::sim::{Address, EventKind, FaultPrimitive, Instant, NodeSelector, Record};
+use crate::sim::{Address, EventKind, Instant, Record};
 
 /// Maximum number of active findings kept per property; older ones are only counted. The finding
 /// for a failed request never clears, so the list would otherwise grow without bound.
@@ -27,9 +28,8 @@ pub const ACTIVE_FINDINGS_MAX: usize = 256;
 pub struct OracleSet {
     truth: GroundTruth,
     states: Vec<OracleState>,
-    /// For each category in `Subscriptions`, a bitmask of the oracles that receive its records. Bit
-    /// `i` is set if `states[i]` does.
-    subscribers: [u128; Subscriptions::KINDS],
+    /// Says which of `states` receive each category of record.
+    subscribers: Subscribers,
     /// The nodes that have ever been Byzantine. Their protocol events are ignored.
     byzantine: BTreeSet<Address>,
 }
@@ -53,7 +53,7 @@ impl OracleSet {
         OracleSet {
             truth: GroundTruth::new(nodes, bounds),
             states,
-            subscribers: std::array::from_fn(|bit| subscriber_mask(kinds, Subscriptions(1 << bit))),
+            subscribers: Subscribers::new(kinds),
             byzantine: BTreeSet::new(),
         }
     }
@@ -89,29 +89,26 @@ impl OracleSet {
         }
         // Drop what a Byzantine node reports about itself, because properties constrain only
         // correct nodes. Records from the simulator, such as its crashes, still count.
-        let is_work = category == Subscriptions::WORK;
-        let is_reported_by_node = is_work || matches!(record.what, EventKind::Noted(_));
-        if is_reported_by_node && record.who.is_some_and(|node| self.byzantine.contains(&node)) {
+        if is_reported_by_node(record, category)
+            && record.who.is_some_and(|node| self.byzantine.contains(&node))
+        {
             return;
         }
 
-        // A category is a single bit, whose position is its index in `subscribers`.
-        let mut recipients = self.subscribers[category.0.trailing_zeros() as usize];
-        // Records that serve to detect repeated work go straight to their subscribers. All others
-        // update the ground truth first.
-        if !is_work {
+        // Records that serve only to detect repeated work say nothing about the cluster's state.
+        let updates_truth = category != Subscriptions::REPEATED_WORK;
+        if updates_truth {
             self.truth.observe(record);
-            if self.truth.just_restarted().is_some() {
-                // Every oracle receives the record that reveals a restarted node's state.
-                recipients = (1 << self.states.len()) - 1;
-            }
         }
 
-        // Visit the set bits from lowest to highest, clearing each.
-        while recipients != 0 {
-            let state = &mut self.states[recipients.trailing_zeros() as usize];
-            recipients &= recipients - 1;
-
+        // Every oracle receives the record that reveals a restarted node's state.
+        let recipients = if updates_truth && self.truth.just_restarted().is_some() {
+            OracleIndexes::all(self.states.len())
+        } else {
+            self.subscribers.of(category)
+        };
+        for index in recipients {
+            let state = &mut self.states[index];
             let first_new = out.len();
             state.oracle.observe(record, &self.truth, out);
             for signal in &out[first_new..] {
@@ -133,18 +130,16 @@ impl OracleSet {
 
     /// Returns the verdict on each property, in the order of the catalogue.
     pub fn verdicts(&self, now: Instant) -> Vec<Verdict> {
-        let is_recovery_over = self.truth.is_due(now);
-        self.states.iter().map(|state| state.verdict(&self.truth, now, is_recovery_over)).collect()
+        self.states.iter().map(|state| state.verdict(&self.truth, now)).collect()
     }
 
-    /// Lists the stalls at `now` for which no finding has been raised. They arise only because time
-    /// passes, so no event announces them.
+    /// Lists the stalls (liveness violations) at `now` for which no finding has been raised. They
+    /// arise only because time passes, so no record announces them.
     pub(crate) fn silent_stalls(&self, now: Instant) -> impl Iterator<Item = Finding> {
-        let is_recovery_over = self.truth.is_due(now);
         self.states
             .iter()
             .filter(move |state| state.has_unreported_stall(now))
-            .filter_map(move |state| state.verdict(&self.truth, now, is_recovery_over).first)
+            .filter_map(move |state| state.verdict(&self.truth, now).first)
     }
 
     /// Iterates over the active findings, in catalogue order and then by time. Yields at most
@@ -166,18 +161,12 @@ impl OracleSet {
     }
 }
 
-/// Returns a bitmask in which bit `i` is set if `kinds[i]` subscribes to `category`.
-fn subscriber_mask(kinds: &[&Kind], category: Subscriptions) -> u128 {
-    let mut mask = 0;
-    for (index, kind) in kinds.iter().enumerate() {
-        if kind.hears.meets(category) {
-            mask |= 1 << index;
-        }
-    }
-    mask
+/// Returns whether a record is a node's own report, such as a vote, and not the simulator's.
+fn is_reported_by_node(record: &Record, category: Subscriptions) -> bool {
+    category == Subscriptions::REPEATED_WORK || matches!(record.what, EventKind::Noted(_))
 }
 
-/// One oracle and its findings.
+/// One oracle and its findings. A finding describes one violation.
 #[derive(Debug)]
 struct OracleState {
     oracle: Box<dyn Oracle>,
@@ -231,61 +220,66 @@ impl OracleState {
         }
     }
 
-    /// Returns the oracle's verdict at `now`. `is_recovery_over` is false while the cluster is
-    /// still allowed time to recover from a recent fault, so that a stall may not count yet.
-    fn verdict(&self, truth: &GroundTruth, now: Instant, is_recovery_over: bool) -> Verdict {
-        let grade = self.oracle.grade();
-        // If nothing was raised, look for a violation that arose only because time passed, such as
-        // an overdue request.
-        let mut first =
-            self.first.as_deref().cloned().or_else(|| self.oracle.unended_in(truth, now));
-
-        // A liveness property (`Stall`) is judged by whether it is stalled now. During the recovery
-        // time, that counts only if the fault is no excuse (`unforgiven`). Any other property stays
-        // violated after its first finding.
-        let state = if grade == Severity::Stall {
-            let is_stalled =
-                self.oracle.stalled(now) && (is_recovery_over || self.oracle.unforgiven(now));
-            if is_stalled { State::Stalled } else { State::Held }
-        } else if first.is_some() {
-            State::Violated
+    fn verdict(&self, truth: &GroundTruth, now: Instant) -> Verdict {
+        if self.checks_liveness() {
+            self.liveness_verdict(truth, now)
         } else {
-            State::Held
-        };
-
-        // A finding that was never raised is missing from `self.count`. Drop it if it is a stall
-        // that does not count yet, and count it if it violates the property.
-        if state == State::Held && self.count == 0 {
-            first = None;
+            self.lasting_verdict(truth, now)
         }
-        let count = if state == State::Violated { self.count.max(1) } else { self.count };
+    }
 
+    fn checks_liveness(&self) -> bool {
+        self.oracle.grade() == Severity::Stall
+    }
+
+    /// Judges a liveness property by whether the run counts as stalled now.
+    fn liveness_verdict(&self, truth: &GroundTruth, now: Instant) -> Verdict {
+        if self.counts_as_stalled(truth, now) {
+            self.new_verdict(State::Stalled, self.first_violation(truth, now), self.count)
+        } else {
+            // The property holds, but the verdict still cites any stall that was raised.
+            self.new_verdict(State::Held, self.first.as_deref().cloned(), self.count)
+        }
+    }
+
+    /// Judges any other property, such as safety. It stays violated after its first violation.
+    fn lasting_verdict(&self, truth: &GroundTruth, now: Instant) -> Verdict {
+        match self.first_violation(truth, now) {
+            // A violation that was never raised is missing from `self.count`.
+            Some(first) => self.new_verdict(State::Violated, Some(first), self.count.max(1)),
+            None => self.new_verdict(State::Held, None, self.count),
+        }
+    }
+
+    /// Returns whether the run makes no progress, and a recent fault does not excuse that.
+    fn counts_as_stalled(&self, truth: &GroundTruth, now: Instant) -> bool {
+        if !self.oracle.stalled(now) {
+            return false;
+        }
+        if !truth.is_recovering(now) {
+            return true;
+        }
+        // The cluster still has time to recover, for example from a leader crash a moment ago. The
+        // stall counts only if the oracle insists, as it does after an earlier failure to recover.
+        self.oracle.unforgiven(now)
+    }
+
+    /// Returns the first finding that was raised. If there is none, looks for a violation that
+    /// arose only because time passed, such as a request that is overdue and has not ended.
+    fn first_violation(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
+        match self.first.as_deref() {
+            Some(first) => Some(first.clone()),
+            None => self.oracle.unended_in(truth, now),
+        }
+    }
+
+    fn new_verdict(&self, state: State, first: Option<Finding>, count: u64) -> Verdict {
         let at = first.as_ref().map(|finding| finding.at);
+        let grade = self.oracle.grade();
         Verdict { property: self.oracle.property(), grade, state, at, first, count }
     }
 
     fn has_unreported_stall(&self, now: Instant) -> bool {
-        self.oracle.grade() == Severity::Stall && self.count == 0 && self.oracle.stalled(now)
-    }
-}
-
-/// Returns the nodes that become Byzantine at this record.
-pub(super) fn newly_byzantine(record: &Record) -> &[Address] {
-    let EventKind::Pulled { lever: primitive, .. } = &record.what else { return &[] };
-    match &**primitive {
-        FaultPrimitive::Lie { node: NodeSelector::Only(nodes), .. } => nodes,
-        _ => &[],
-    }
-}
-
-/// Returns the nodes that this record turns into traitors, in the sense of the Byzantine generals
-/// problem: nodes that lie, or that omit or corrupt the messages that they send or receive.
-pub(super) fn new_traitors(record: &Record) -> &[Address] {
-    let EventKind::Pulled { lever: primitive, .. } = &record.what else { return &[] };
-    match &**primitive {
-        FaultPrimitive::Lie { node: NodeSelector::Only(nodes), .. }
-        | FaultPrimitive::Omit { node: NodeSelector::Only(nodes), .. }
-        | FaultPrimitive::Corrupt { node: NodeSelector::Only(nodes), .. } => nodes,
-        _ => &[],
+        self.checks_liveness() && self.count == 0 && self.oracle.stalled(now)
     }
 }

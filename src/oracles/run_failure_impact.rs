@@ -3,10 +3,14 @@
 //! A late response adds 1 to the score, and any other failure adds [`GIVEN_UP`]. Experiments
 //! compare runs by this score. The nodes that each fault affected are recorded too.
 //!
-//! The failures come from *findings*, the violations that the property checkers report. Pass each
-//! trace record to `hear`, and call `close` when the run ends. To compare with the findings of
-//! another run, use `same` for failures of the same requests or nodes, and `like` for any failures
-//! of a similar kind within a period.
+//! The failures come from *findings*, the violations that the property checkers report.
+//!
+//! | To | Call |
+//! |---|---|
+//! | Process a trace record | [`FailureImpact::hear`] |
+//! | End the run | [`FailureImpact::close`] |
+//! | Find another run's failures, at the same requests or nodes | [`FailureImpact::same`] |
+//! | Find failures of a similar kind within a period | [`FailureImpact::like`] |
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +39,44 @@ struct Failure {
     /// sent, because the time at which it is reported varies with its latency.
     at: Instant,
     weight: u32,
+}
+
+/// The failures that count as similar to a finding.
+#[derive(Clone, Copy)]
+enum Similar {
+    /// Violations of this guarantee, such as durability.
+    Guarantee(&'static str),
+    /// Violations of this liveness property, such as convergence.
+    Liveness(&'static str),
+    /// Every failure that violates no guarantee. For example, a slow request is similar to a failed
+    /// request, and to a lack of consensus progress.
+    Outage,
+}
+
+impl Similar {
+    fn to(finding: &Finding) -> Similar {
+        let property = finding.property;
+        if finding.violates_guarantee() {
+            Similar::Guarantee(property)
+        } else if finding.grade == Severity::Stall && property != consensus_progress::KIND.property
+        {
+            Similar::Liveness(property)
+        } else {
+            Similar::Outage
+        }
+    }
+
+    fn includes(self, failure: &Failure) -> bool {
+        match self {
+            Similar::Guarantee(property) => {
+                failure.violates_guarantee && failure.property == property
+            }
+            Similar::Liveness(property) => {
+                !failure.violates_guarantee && failure.property == property
+            }
+            Similar::Outage => !failure.violates_guarantee,
+        }
+    }
 }
 
 /// The nodes that a fault affected, and the period during which it was active.
@@ -170,19 +212,9 @@ impl FailureImpact {
     /// Returns the count and total weight of the failures that are similar to `finding` and began
     /// in the given period.
     pub fn like(&self, finding: &Finding, (begin, end): (Instant, Instant)) -> (u32, u32) {
-        // A guarantee violation is similar only to violations of the same property, and so is a
-        // stall other than a lack of consensus progress. Any other finding, such as a slow or
-        // failed request, is similar to every failure that violates no guarantee.
-        let violates_guarantee = finding.violates_guarantee();
-        let is_stall_outside_consensus = finding.grade == Severity::Stall
-            && finding.property != consensus_progress::KIND.property;
-        let matches_any_property = !violates_guarantee && !is_stall_outside_consensus;
-
-        count_and_weight(self.failures.iter().filter(|failure| {
-            failure.violates_guarantee == violates_guarantee
-                && (matches_any_property || failure.property == finding.property)
-                && (begin..=end).contains(&failure.at)
-        }))
+        let similar = Similar::to(finding);
+        let in_period = self.failures.iter().filter(|failure| (begin..=end).contains(&failure.at));
+        count_and_weight(in_period.filter(|failure| similar.includes(failure)))
     }
 
     /// Looks for each of `findings` among this run's failures, and returns the count and total
@@ -245,17 +277,24 @@ fn affected_at(extents: &[&FaultExtent], time: Instant) -> usize {
     active.flat_map(|extent| &extent.nodes).collect::<BTreeSet<_>>().len()
 }
 
-/// Returns the key by which failures in different runs are matched: their property and subject.
-///
-/// Slow and failed requests are matched by request ID alone, because a request that is slow in one
-/// run may fail outright in another.
-fn match_key(
-    property: &'static str,
-    subject: Subject,
-    violates_guarantee: bool,
-) -> (Option<&'static str>, Subject) {
-    let is_slow_or_failed_request = !violates_guarantee && matches!(subject, Subject::Call(..));
-    if is_slow_or_failed_request { (None, subject) } else { (Some(property), subject) }
+/// The key by which failures in different runs are matched.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum MatchKey {
+    /// A slow or failed request. The property is left out, because a request that is slow in one
+    /// run may fail outright in another.
+    Request(Subject),
+    Other {
+        property: &'static str,
+        subject: Subject,
+    },
+}
+
+fn match_key(property: &'static str, subject: Subject, violates_guarantee: bool) -> MatchKey {
+    if !violates_guarantee && matches!(subject, Subject::Call(..)) {
+        MatchKey::Request(subject)
+    } else {
+        MatchKey::Other { property, subject }
+    }
 }
 
 fn count_and_weight<'a>(failures: impl Iterator<Item = &'a Failure>) -> (u32, u32) {

@@ -4,8 +4,7 @@
 //! If agreement is violated, more than `f` of the `n` nodes have broken the protocol. Their
 //! signatures prove it, so once the correct nodes can communicate again, evidence must accuse at
 //! least `f + 1` nodes (`CometBFT`, fork accountability). Evidence must never accuse a correct
-//! node. A node counts as faulty if its disk was wiped, or if a crash lost writes that it had not
-//! waited for, because it may forget its vote and vote again.
+//! node. `faulty_nodes` decides which nodes are not correct.
 //!
 //! The evidence comes from the votes that correct nodes have stored, so none is required if those
 //! votes may be gone:
@@ -15,17 +14,18 @@
 //!
 //! Idle nodes send no messages, so the time limit for the evidence starts with a client's request.
 
+mod faulty_nodes;
+
 use std::collections::BTreeSet;
 
+use self::faulty_nodes::FaultyNodes;
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::collections::SmallMap;
-use crate::sim::kernel::faults::disk_writes::FSYNC;
-use crate::sim::kernel::faults::misconfiguration::Setting;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, ProcessState,
-    ProtocolEvent, Record, Span,
+    Address, ClientReport, EventId, EventKind, FaultId, Instant, ProcessState, ProtocolEvent,
+    Record, Span,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -67,20 +67,7 @@ struct Accountability {
     /// The size of a quorum: more than two thirds of the nodes.
     quorum: usize,
     accused_nodes: BTreeSet<Address>,
-    /// The faulty nodes, which evidence may rightly accuse: those that were Byzantine, restarted
-    /// with an empty disk, or lost writes that they had not waited for.
-    accusable_nodes: BTreeSet<Address>,
-    /// The nodes that were Byzantine or lost any disk write. An accusable node lacks votes only if
-    /// it is also in this set, because its disk may have been empty when it was wiped.
-    byzantine_or_lost_writes: BTreeSet<Address>,
-    /// The nodes that a fault has let send votes before they were durable.
-    unsynced_voters: BTreeSet<Address>,
-    /// Whether `fsync` has been off, which lets every node send votes before they are durable.
-    has_skipped_fsync: bool,
-    /// The nodes that have booted at least once. Another boot of such a node is a restart.
-    booted: BTreeSet<Address>,
-    /// The node that the previous record restarted, if any.
-    just_restarted: Option<Address>,
+    faulty_nodes: FaultyNodes,
     /// The active faults that may prevent correct nodes from communicating.
     disruptive_faults: BTreeSet<FaultId>,
     /// The crashed or paused nodes.
@@ -89,8 +76,6 @@ struct Accountability {
     fork: Option<EventId>,
     /// The earlier decision with which `fork` conflicts.
     first_decision: Option<EventId>,
-    /// The last restart of a node that was correct at the time.
-    last_correct_restart: Option<EventId>,
     /// Time of the first request since there has been a fork and all nodes could communicate.
     time_limit_started_at: Option<Instant>,
     has_reported_missing_evidence: bool,
@@ -102,11 +87,8 @@ impl Oracle for Accountability {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.check_recovery(record);
-        self.track_faults(record);
-        if let Some(node) = record.who {
-            self.track_node(record, node);
-        }
+        self.faulty_nodes.observe(record);
+        self.track_disruptions(record);
 
         match record.what {
             EventKind::Noted(ProtocolEvent::Accuses { culprit, .. }) => {
@@ -138,85 +120,31 @@ impl Accountability {
             accusations_needed: usize::from(nodes.saturating_sub(1) / 3) + 1,
             quorum: usize::from(nodes) * 2 / 3 + 1,
             accused_nodes: BTreeSet::new(),
-            accusable_nodes: BTreeSet::new(),
-            byzantine_or_lost_writes: BTreeSet::new(),
-            unsynced_voters: BTreeSet::new(),
-            has_skipped_fsync: false,
-            booted: BTreeSet::new(),
-            just_restarted: None,
+            faulty_nodes: FaultyNodes::default(),
             disruptive_faults: BTreeSet::new(),
             stopped_nodes: SmallMap::new(),
             fork: None,
             first_decision: None,
-            last_correct_restart: None,
             time_limit_started_at: None,
             has_reported_missing_evidence: false,
         }
     }
 
-    /// Marks a node that has just restarted as faulty if it recovered nothing from its disk. A node
-    /// reports its recovered state directly after it boots.
-    fn check_recovery(&mut self, record: &Record) {
-        let Some(node) = self.just_restarted.take() else { return };
-        let has_recovered = record.who == Some(node)
-            && matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_)));
-        if !has_recovered {
-            self.accusable_nodes.insert(node);
-        }
-    }
-
-    /// Tracks faults as they take effect and are healed, and the `fsync` setting.
-    fn track_faults(&mut self, record: &Record) {
-        match &record.what {
-            EventKind::Pulled { fault, lever: primitive } => {
-                let byzantine_nodes = newly_byzantine(record);
-                // Assume that any fault other than a Byzantine one may disrupt communication.
-                if byzantine_nodes.is_empty() {
-                    self.disruptive_faults.insert(*fault);
-                }
-                self.accusable_nodes.extend(byzantine_nodes);
-                self.byzantine_or_lost_writes.extend(byzantine_nodes);
-                self.unsynced_voters.extend(unsynced_targets(primitive));
+    /// Tracks the faults and stopped nodes that may keep the correct nodes from communicating.
+    fn track_disruptions(&mut self, record: &Record) {
+        match (&record.what, record.who) {
+            // A fault takes effect. Assume that any but a Byzantine one may disrupt communication.
+            (EventKind::Pulled { fault, .. }, _) if newly_byzantine(record).is_empty() => {
+                self.disruptive_faults.insert(*fault);
             }
-            EventKind::Healed(fault) => {
+            (EventKind::Healed(fault), _) => {
                 self.disruptive_faults.remove(fault);
             }
-            EventKind::Switched { switch: FSYNC, on: false } => self.has_skipped_fsync = true,
-            _ => {}
-        }
-    }
-
-    /// Tracks the crashes, pauses, restarts and lost disk writes of `node`.
-    fn track_node(&mut self, record: &Record, node: Address) {
-        match record.what {
-            EventKind::Booted => {
-                let is_first_boot = self.booted.insert(node);
-                if !is_first_boot {
-                    self.just_restarted = Some(node);
-                }
-            }
-            // The node has recovered its log. Record the restart, unless `has_witness` already
-            // counts the node as having no votes.
-            EventKind::Noted(ProtocolEvent::Restored(_)) => {
-                let may_have_lost_votes = self.accusable_nodes.contains(&node)
-                    && self.byzantine_or_lost_writes.contains(&node);
-                if !may_have_lost_votes {
-                    self.last_correct_restart = Some(record.id);
-                }
-            }
-            EventKind::Life(ProcessState::Up) => {
+            (EventKind::Life(ProcessState::Up), Some(node)) => {
                 self.stopped_nodes.remove(&node);
             }
-            EventKind::Life(process_state) => {
-                self.stopped_nodes.insert(node, process_state);
-            }
-            // A crash lost disk writes. If the node sends votes before they are durable, it may
-            // have forgotten one.
-            EventKind::Forgot { .. } => {
-                self.byzantine_or_lost_writes.insert(node);
-                if self.has_skipped_fsync || self.unsynced_voters.contains(&node) {
-                    self.accusable_nodes.insert(node);
-                }
+            (EventKind::Life(state @ (ProcessState::Paused | ProcessState::Down)), Some(node)) => {
+                self.stopped_nodes.insert(node, *state);
             }
             _ => {}
         }
@@ -225,7 +153,7 @@ impl Accountability {
     /// Records an accusation, and reports it if the accused node is correct.
     fn check_accusation(&mut self, record: &Record, accused: Address, out: &mut Vec<Signal>) {
         let is_new = self.accused_nodes.insert(accused);
-        if is_new && !self.accusable_nodes.contains(&accused) {
+        if is_new && !self.faulty_nodes.contains(accused) {
             let text = format!("{accused} is accused, but followed the protocol");
             out.push(KIND.raised(record, Subject::Node(accused), &[record.id], text));
         }
@@ -258,31 +186,23 @@ impl Accountability {
 
     /// Returns whether a fork still lacks evidence that the correct nodes are now able to produce.
     fn is_evidence_expected(&self) -> bool {
-        let lacks_evidence =
-            self.fork.is_some() && self.accused_nodes.len() < self.accusations_needed;
+        if self.fork.is_none() || self.has_reported_missing_evidence {
+            return false;
+        }
+        if self.accused_nodes.len() >= self.accusations_needed {
+            return false;
+        }
         let can_communicate = self.disruptive_faults.is_empty() && self.stopped_nodes.is_empty();
-        lacks_evidence
-            && !self.has_reported_missing_evidence
-            && can_communicate
-            && self.has_witness()
+        can_communicate && self.has_witness()
     }
 
     /// Returns whether every quorum includes a node that still has the votes that it counted.
     fn has_witness(&self) -> bool {
-        let nodes_without_votes =
-            self.accusable_nodes.intersection(&self.byzantine_or_lost_writes).count();
-        // Event IDs increase with time, and `None` compares as earlier than any of them.
-        let has_restarted_since_decision = self.last_correct_restart > self.first_decision;
-        nodes_without_votes < self.quorum && !has_restarted_since_decision
-    }
-}
-
-/// Returns the nodes that a fault's effect lets send messages before their writes are durable.
-fn unsynced_targets(primitive: &FaultPrimitive) -> &[Address] {
-    match primitive {
-        FaultPrimitive::Early { node }
-        | FaultPrimitive::Setting { node, setting: Setting::Flush { .. } } => node.members(),
-        _ => &[],
+        let has_restarted_since_decision = self
+            .faulty_nodes
+            .last_witness_restart()
+            .is_some_and(|restart| self.first_decision.is_none_or(|decision| restart > decision));
+        self.faulty_nodes.count_without_votes() < self.quorum && !has_restarted_since_decision
     }
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::state::observed_health::{Cell, MonitorConfig};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{Address, ClientReport, EventKind, Instant, ProcessState, Record};
+use crate::sim::{Address, ClientReport, EventKind, Instant, ProcessState, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -104,15 +104,8 @@ impl FalseAlarm {
         };
         let MonitorConfig { probe, within: detection_time, .. } = *config;
 
-        let is_up = truth.member(node).is_some_and(|member| member.life == ProcessState::Up);
-        // A monitor takes up to `detection_time` to react, so a fault that was healed within that
-        // time still justifies the alarm.
-        let had_recent_fault = truth.held_within(node, record.at, detection_time);
-        let gave_wrong_response = self
-            .last_response
-            .is_some_and(|response| response.monitor == monitor && response.at == record.at);
         let serves_clients = health.cell == Cell::Alarm;
-        if !is_up || had_recent_fault || gave_wrong_response || !serves_clients {
+        if !serves_clients || self.is_justified(record.at, truth, node, monitor, detection_time) {
             return;
         }
 
@@ -123,6 +116,28 @@ impl FalseAlarm {
             );
             out.push(KIND.raised(record, Subject::Pair(node, monitor), &[record.id], text));
         }
+    }
+
+    /// Returns whether `monitor` is right to report `node` as unhealthy at `now`.
+    fn is_justified(
+        &self,
+        now: Instant,
+        truth: &GroundTruth,
+        node: Address,
+        monitor: Address,
+        detection_time: Span,
+    ) -> bool {
+        let is_up = truth.member(node).is_some_and(|member| member.life == ProcessState::Up);
+        if !is_up {
+            return true;
+        }
+        // A monitor takes up to `detection_time` to react, so a fault that was healed within that
+        // time still justifies the alarm.
+        let had_recent_fault = truth.held_within(node, now, detection_time);
+        let gave_wrong_response = self
+            .last_response
+            .is_some_and(|response| response.monitor == monitor && response.at == now);
+        had_recent_fault || gave_wrong_response
     }
 }
 

@@ -123,7 +123,10 @@ impl OrderDecision {
 /// Describes a general's order in words: the client request that it carries, or the default order
 /// to retreat.
 pub(super) fn describe_order(order: Slot) -> String {
-    if order.value == 0 { "the default (retreat)".to_owned() } else { describe_entry(order) }
+    match order.request_key() {
+        Some(_) => describe_entry(order),
+        None => "the default (retreat)".to_owned(),
+    }
 }
 
 #[cfg(test)]

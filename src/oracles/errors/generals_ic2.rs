@@ -16,7 +16,7 @@ use super::generals_ic1::{OrderDecision, describe_order};
 use super::generals_loyalty::Loyalty;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::describe_distinctly;
-use crate::oracles::oracle_set::new_traitors;
+use crate::oracles::misbehaviour::new_traitors;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, Record};
 

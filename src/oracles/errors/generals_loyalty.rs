@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::OrdMap;
 
 use super::generals_ic1::OrderDecision;
-use crate::oracles::oracle_set::new_traitors;
+use crate::oracles::misbehaviour::new_traitors;
 use crate::oracles::{Bounds, GroundTruth};
 use crate::sim::{Address, EventKind, Instant, Record, Span};
 
@@ -71,9 +71,13 @@ impl Loyalty {
     /// Returns whether `lieutenant` is no traitor, and has neither restarted nor changed its
     /// algorithm since the order with this number began.
     pub fn is_loyal(&self, lieutenant: Address, order_number: u64) -> bool {
-        // `None` compares as earlier than any time.
-        let last_interruption = self.last_restarts.get(&lieutenant).max(self.last_switch.as_ref());
-        let was_interrupted = last_interruption > self.issue_times.get(&order_number);
-        !self.is_traitor(lieutenant) && !was_interrupted
+        if self.is_traitor(lieutenant) {
+            return false;
+        }
+        let issued_at = self.issue_times.get(&order_number);
+        let is_after_issue = |at: &Instant| issued_at.is_none_or(|issued_at| at > issued_at);
+        let has_restarted = self.last_restarts.get(&lieutenant).is_some_and(is_after_issue);
+        let has_changed_algorithm = self.last_switch.as_ref().is_some_and(is_after_issue);
+        !has_restarted && !has_changed_algorithm
     }
 }

@@ -158,14 +158,9 @@ impl LaggingReplica {
         let entry = format!("log entry {index} ({})", describe_entry(decision.entry));
 
         let has_restarted = truth.just_restarted() == Some(node);
-        let was_stored_before_restart = member.held_before >= index;
-        let was_truncated = record.who == Some(node)
-            && truth.last_truncation().is_some_and(|truncation| truncation.slot <= index);
-        let text = if has_restarted && was_stored_before_restart {
-            format!("{node} restarted without {entry}, which it had stored")
-        } else if has_restarted {
-            format!("{node} restarted without {entry}, which was acknowledged")
-        } else if was_truncated {
+        let text = if has_restarted {
+            describe_restart(node, member, index, &entry)
+        } else if has_just_deleted(record, truth, node, index) {
             format!("{node} deleted {entry}, which was acknowledged")
         } else {
             let lag_bound = format_exact(self.lag_bound);
@@ -177,6 +172,22 @@ impl LaggingReplica {
         out.push(KIND.raised(record, Subject::Node(node), &evidence, text));
         self.lagging.insert(node, needed_index);
     }
+}
+
+/// Describes a replica that has restarted without `entry`, the log entry at `index`.
+fn describe_restart(node: Address, member: &Member, index: u64, entry: &str) -> String {
+    let committed_len_before_restart = member.held_before;
+    if index <= committed_len_before_restart {
+        format!("{node} restarted without {entry}, which it had stored")
+    } else {
+        format!("{node} restarted without {entry}, which was acknowledged")
+    }
+}
+
+/// Returns whether `record` has truncated the log of `node` at or before `index`.
+fn has_just_deleted(record: &Record, truth: &GroundTruth, node: Address, index: u64) -> bool {
+    record.who == Some(node)
+        && truth.last_truncation().is_some_and(|truncation| truncation.slot <= index)
 }
 
 /// Returns whether a replica lacks a committed entry up to `index`. Crashed replicas and non-voting

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};

@@ -18,7 +18,7 @@ pub(crate) static KIND: Kind = Kind {
     property: "repeated work",
     grade: Severity::Deviation,
     says: "No write takes effect twice, and no queued message is processed twice.",
-    hears: Subscriptions::WORK,
+    hears: Subscriptions::REPEATED_WORK,
     make: |_, _| Box::new(RepeatedWork::default()),
 };
 

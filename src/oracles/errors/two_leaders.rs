@@ -48,9 +48,7 @@ impl Oracle for TwoLeaders {
         let Some(node) = record.who else { return };
         let Some(member) = truth.member(node) else { return };
 
-        // `is_alone` holds for the roles that at most one node should have, such as leader.
-        let is_leader = member.role.is_alone();
-        if is_leader {
+        if member.role.is_leader_or_primary() {
             self.report_rivals(record, truth, node, member, out);
         } else {
             // The node does not lead, so clear every pair that includes it.

@@ -73,8 +73,9 @@ impl Validity {
 
     fn check_decision(&mut self, record: &Record, slot: u64, entry: Slot, out: &mut Vec<Signal>) {
         let Some(node) = record.who else { return };
-        let is_no_op = entry.value == 0;
-        if is_no_op || self.was_requested(entry.value) {
+        // A no-op carries no request, and is exempt.
+        let Some(request_key) = entry.request_key() else { return };
+        if self.was_requested(request_key) {
             return;
         }
 

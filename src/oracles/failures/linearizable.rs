@@ -15,7 +15,7 @@ use imbl::OrdMap;
 use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::finding::request_for_key;
 use crate::oracles::state::register_linearizability::{
-    Cycle, FIRST_TIME, PENDING, Precedence, Register, RegisterOp, Violation,
+    Cycle, FIRST_TIME, INITIAL_WRITE_ID, PENDING, Precedence, Register, RegisterOp, Violation,
 };
 use crate::oracles::{
     Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
@@ -215,10 +215,10 @@ fn cited_events(violation: &Violation, operation: RegisterOp) -> Vec<EventId> {
                 cycle.first_before_second;
             let Precedence { earlier: early_on_second, later: late_on_first } =
                 cycle.second_before_first;
-            // The implicit write of a register's initial state has request ID 0, and no record.
+            // The implicit write of a register's initial state has no record to cite.
             [early_on_first, late_on_second, early_on_second, late_on_first]
                 .into_iter()
-                .filter(|op| op.request_id != 0)
+                .filter(|op| op.request_id != INITIAL_WRITE_ID)
                 .map(cited_event)
                 .collect()
         }

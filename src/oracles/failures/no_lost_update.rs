@@ -171,10 +171,7 @@ impl NoLostUpdate {
     /// completed before it began has a higher version.
     fn check_acked_write(&mut self, record: &Record, write: &Operation, out: &mut Vec<Signal>) {
         let Op::Write { key, value } = write.op else { return };
-        // Judge the write by its highest surviving version, or else by the highest that it ever
-        // had. If it has none, no replica has stored it yet.
-        let highest_version = self.versions.get(&value).and_then(|all| all.iter().copied().max());
-        let Some(version) = self.surviving_version(key, value).or(highest_version) else {
+        let Some(version) = self.effective_version(key, value) else {
             self.watch_unstored_write(record, write, key, value);
             return;
         };
@@ -210,6 +207,13 @@ impl NoLostUpdate {
         history.push_back(highest);
     }
 
+    /// Returns the version by which a write is judged: its highest surviving version, or else the
+    /// highest that it ever had. Returns `None` if no replica has stored the write yet.
+    fn effective_version(&self, key: u64, value: u64) -> Option<Version> {
+        let highest_version = self.versions.get(&value)?.iter().copied().max();
+        self.surviving_version(key, value).or(highest_version)
+    }
+
     /// Starts tracking an acknowledged write that no replica has stored yet, unless a later write
     /// may have replaced it.
     fn watch_unstored_write(&mut self, record: &Record, write: &Operation, key: u64, value: u64) {
@@ -226,9 +230,12 @@ impl NoLostUpdate {
         }
     }
 
-    /// For each key's newest write whose recorded version is gone, records a surviving version from
-    /// another attempt of that write. The client's response does not say which attempt it
-    /// acknowledges, so any of them may count.
+    /// Lets each key's newest write fall back to the version of another attempt, if its recorded
+    /// version is gone.
+    ///
+    /// For example, a write is stored with timestamp 5 and its retry with timestamp 7. If a restart
+    /// loses only the second, the write survives with timestamp 5. The response does not say which
+    /// attempt it acknowledges, so either may count.
     fn fall_back_to_surviving_versions(&mut self) {
         let mut fallbacks = Vec::new();
         for (key, write) in self.newest_writes() {

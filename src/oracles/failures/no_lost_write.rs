@@ -4,11 +4,11 @@
 //! primary cannot know which those are, but the client history can: every write has a unique value,
 //! so the primary's initial state identifies the last write that it has for each key.
 //!
-//! A new primary reports its initial state when it has caught up, which can be after it has been
-//! replaced. That is not a failover: it cannot have the writes of later epochs, and its successor
-//! has already been checked for the earlier ones.
-//!
-//! An *epoch* is one primary's tenure. A lock server grants the epochs in increasing order.
+//! Each primary's tenure is an *epoch*, and a lock server grants the epochs in increasing order. A
+//! new primary reports its initial state once it has caught up, which can be after it has been
+//! replaced. For example, the primary of epoch 2 may report after the primary of epoch 3. Such a
+//! late report is not checked: it cannot include the writes of epoch 3, and the report for epoch 3
+//! has already been checked for all earlier writes.
 
 use imbl::{OrdMap, Vector};
 
@@ -31,7 +31,7 @@ pub static KIND: Kind = Kind {
     hears: Subscriptions::CALLS
         .and(Subscriptions::COPIES)
         .and(Subscriptions::ROLES)
-        .and(Subscriptions::WORK),
+        .and(Subscriptions::REPEATED_WORK),
     make: |_, _| Box::new(NoLostWrite::default()),
 };
 
@@ -84,6 +84,7 @@ impl Oracle for NoLostWrite {
                     self.record_acked_write(*write);
                 }
             }
+            // A new primary has caught up, and reports the data that it starts with.
             EventKind::Noted(ProtocolEvent::Found(initial_state)) => {
                 self.check_new_primary(record, truth, initial_state, out);
             }
@@ -148,19 +149,20 @@ impl NoLostWrite {
     fn take_lost_writes(&mut self, key: u64, stored_value: Option<u64>) -> Vec<Operation> {
         let Some(writes) = self.acked.get_mut(&key) else { return Vec::new() };
 
-        // The time until which the stored value may have overwritten others. If there is no stored
-        // value, all writes are lost.
-        let mut cutoff = None;
-        if let Some(value) = stored_value {
-            let stored_write = writes.iter().rfind(|write| write.op == Op::Write { key, value });
-            let Some(stored_write) = stored_write else {
-                // That write is not acknowledged yet, and may be the newest.
-                return Vec::new();
-            };
-            let acked_at = stored_write.returned.map(|(at, _)| at);
-            // Take the later of the acknowledgement and the last repetition, if there was one.
-            cutoff = acked_at.max(self.repeated_at.get(&stored_write.call).copied());
-        }
+        let Some(value) = stored_value else {
+            // The new primary has no value for the key, so every write to it is lost.
+            return std::mem::take(writes).into_iter().collect();
+        };
+        let stored_write = writes.iter().rfind(|write| write.op == Op::Write { key, value });
+        let Some(stored_write) = stored_write else {
+            // The write of the stored value is not acknowledged yet, and may be the newest.
+            return Vec::new();
+        };
+
+        // The stored value may have overwritten others until it was acknowledged, or until a retry
+        // last applied it again, whichever is later.
+        let acked_at = stored_write.returned.map(|(at, _)| at);
+        let cutoff = acked_at.max(self.repeated_at.get(&stored_write.call).copied());
 
         let is_lost = |write: &Operation| cutoff.is_none_or(|cutoff| write.called_at > cutoff);
         let lost = writes.iter().copied().filter(is_lost).collect();

@@ -15,7 +15,7 @@ use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::errors::generals_ic1::OrderDecision;
 use crate::oracles::finding::request_for_key;
 use crate::oracles::finding_facts::Request;
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -173,20 +173,26 @@ impl OrderDelivery {
 
     /// Records that an order has reached a lieutenant, and clears its finding if it has one.
     fn deliver(&mut self, record: &Record, number: u64, out: &mut Vec<Signal>) {
-        // A retry is issued under a new number, so this order's request may have been acknowledged
-        // under another. If so, resolve that one. If it is not acknowledged yet, remember the
-        // delivery for `acknowledge`.
-        let mut acked_number = number;
-        if let Some(order) = self.issued.remove(&number) {
-            if let Some(retry_number) = self.find_acked(order.request) {
-                acked_number = retry_number;
-            } else {
-                self.delivered.insert(order.request);
-            }
+        let Some(order) = self.issued.remove(&number) else {
+            // The order is past `issued`: the commander may have acknowledged it already.
+            return self.clear_acked(record, number, out);
+        };
+
+        // A retry is issued under a new number. For example, order 3 can arrive after its request
+        // was retried and acknowledged as order 4. Order 4 then counts as delivered.
+        if let Some(retry_number) = self.find_acked(order.request) {
+            return self.clear_acked(record, retry_number, out);
         }
 
-        self.acknowledged.remove(&acked_number);
-        if let Some(order) = self.reported.remove(&acked_number) {
+        // The request has not been acknowledged yet. Remember the delivery for `acknowledge`.
+        self.delivered.insert(order.request);
+        self.clear_acked(record, number, out);
+    }
+
+    /// Stops tracking the acknowledged order with this number, if any, and clears its finding.
+    fn clear_acked(&mut self, record: &Record, number: u64, out: &mut Vec<Signal>) {
+        self.acknowledged.remove(&number);
+        if let Some(order) = self.reported.remove(&number) {
             out.push(KIND.cleared(record, order.subject()));
         }
     }

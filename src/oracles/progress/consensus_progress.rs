@@ -7,14 +7,18 @@
 //! A request that times out, is rejected or is aborted is not progress, so the wait continues with
 //! the next request of its kind. It starts again from zero only if none arrives within `RECENT`.
 //!
-//! Each stall is reported as a *finding*, which is cleared when requests succeed again. The run's
-//! verdict is a separate question, because a stall during a fault is tolerated. The verdict is
-//! permanently `Stalled` if the cluster has been *settled* for longer than the bound and still fails
-//! to serve a request. Settled means that faults and process states do not change, and no more
-//! nodes are faulty or stopped than the cluster must tolerate. Only an open or failed request is
-//! evidence: a period without requests shows nothing.
+//! The oracle answers two separate questions:
+//!
+//! - Is the cluster stalled now? `observe` raises a finding when a wait exceeds the bound, and
+//!   clears it when requests succeed again. A stall during a fault is reported, but tolerated.
+//! - Has the cluster failed to recover? It has if it still fails to serve a request after it has
+//!   had time to recover. The run's verdict then stays `Stalled`. Only an open or failed request
+//!   shows this: a period without requests is no evidence.
 
-use super::{RECENT, TimedEvent, is_recovery, list_nodes};
+mod pending_requests;
+
+use self::pending_requests::PendingRequests;
+use super::{TimedEvent, is_recovery, list_nodes};
 use crate::english;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_rounded;
@@ -61,8 +65,8 @@ struct ConsensusProgress {
     /// Whether requests were still stalled after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
     missed_recovery: bool,
-    /// When a fault last ended, if the cluster has been settled since then and no request that
-    /// began later has failed. The earlier failures are then no evidence of a lasting stall.
+    /// When a fault last ended. Reset once there is evidence that this did not help, as described
+    /// at `update_healed_at`.
     healed_at: Option<Instant>,
 }
 
@@ -76,7 +80,7 @@ impl Oracle for ConsensusProgress {
         // Compute this before applying `record`. A late success would otherwise reset the wait, and
         // hide that the requests were overdue until now.
         let has_outlasted_faults =
-            truth.settled_for(now) > self.bound && self.is_failing_to_serve(now, truth);
+            truth.has_had_time_to_recover(now, self.bound) && self.is_failing_to_serve(now, truth);
 
         self.update_healed_at(record, truth);
         let is_success = self.update_pending(record, truth);
@@ -111,18 +115,21 @@ impl Oracle for ConsensusProgress {
         Some(KIND.finding(now, start.event, Subject::World, &[start.event], text))
     }
 
-    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
-    /// Returns whether the run counts as stalled. A stall that no open request confirms is excused
-    /// if a fault has just healed, and no request that began afterwards has failed.
     fn stalled(&self, now: Instant) -> bool {
-        let is_unresolved = self.is_stalled || self.stall_start(now).is_some();
-        self.missed_recovery
-            || self.has_overdue_open_requests(now)
-            || (is_unresolved && self.healed_at.is_none())
+        if self.missed_recovery || self.has_overdue_open_requests(now) {
+            return true;
+        }
+        // Requests may have timed out during a fault that has since healed. Their failure says
+        // nothing about whether the cluster can serve requests now.
+        if self.may_have_recovered() {
+            return false;
+        }
+        self.is_stalled || self.stall_start(now).is_some()
     }
 }
 
@@ -150,6 +157,11 @@ impl ConsensusProgress {
             Op::Write { .. } => &self.writes,
         };
         !pending.has_succeeded_within(now, self.bound)
+    }
+
+    /// Returns whether a fault has ended, and nothing since then shows that the stall continues.
+    const fn may_have_recovered(&self) -> bool {
+        self.healed_at.is_some()
     }
 
     /// Sets `healed_at` when a fault ends, and unsets it once the recovery is in doubt: too many
@@ -245,94 +257,6 @@ fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> Option<String> {
     }
     let nodes = english::count(truth.nodes(), "node");
     Some(format!("with {} of {nodes} not running ({})", stopped.len(), list_nodes(&stopped)))
-}
-
-/// The pending requests of one kind (reads or writes).
-///
-/// Two durations are measured. The *wait* runs until a request succeeds, and spans the short gaps
-/// after failed requests. The *open* time restarts after every gap:
-///
-/// ```text
-/// requests    [--timeout--]   [--timeout--]   [--open--
-/// wait_start  ^
-/// open_since                                  ^       now
-/// ```
-///
-/// `stall_start` decides when to raise a finding, `is_wait_overdue` keeps it raised across a gap,
-/// and `has_been_open_for` provides evidence for the verdict.
-#[derive(Clone, Copy, Debug, Default)]
-struct PendingRequests {
-    open_count: u32,
-    /// When clients began to wait for a success. The wait outlasts the requests that fail.
-    wait_start: Option<TimedEvent>,
-    /// Time at which the last pending request failed. Reset to `None` when a new request arrives or
-    /// the cluster makes progress.
-    idle_since: Option<Instant>,
-    /// Whether a request has been rejected or aborted during this wait.
-    has_rejection: bool,
-    /// The time since which at least one request has always been open, and none has succeeded.
-    open_since: Option<Instant>,
-    last_success_at: Option<Instant>,
-}
-
-impl PendingRequests {
-    fn record_request(&mut self, record: &Record) {
-        if self.is_abandoned(record.at) {
-            let last_success_at = self.last_success_at;
-            *self = PendingRequests { last_success_at, ..PendingRequests::default() };
-        }
-        self.idle_since = None;
-        self.open_count += 1;
-        self.wait_start.get_or_insert(TimedEvent::of(record));
-        self.open_since.get_or_insert(record.at);
-    }
-
-    fn record_failure(&mut self, now: Instant) {
-        self.open_count = self.open_count.saturating_sub(1);
-        if self.open_count == 0 {
-            self.idle_since = Some(now);
-            self.open_since = None;
-        } else {
-            self.idle_since = None;
-        }
-    }
-
-    /// Ends the wait. If other requests are still open, a new one starts.
-    fn record_success(&mut self, record: &Record) {
-        self.open_count = self.open_count.saturating_sub(1);
-        let has_open_requests = self.open_count > 0;
-        self.wait_start = has_open_requests.then_some(TimedEvent::of(record));
-        self.open_since = has_open_requests.then_some(record.at);
-        self.idle_since = None;
-        self.has_rejection = false;
-        self.last_success_at = Some(record.at);
-    }
-
-    /// Returns whether clients have stopped sending requests since the last one failed.
-    fn is_abandoned(&self, now: Instant) -> bool {
-        self.idle_since.is_some_and(|since| now.since(since) >= RECENT)
-    }
-
-    fn has_succeeded_within(&self, now: Instant, bound: Span) -> bool {
-        self.last_success_at.is_some_and(|at| now.since(at) < bound)
-    }
-
-    fn has_been_open_for(&self, now: Instant, bound: Span) -> bool {
-        self.open_since.is_some_and(|since| now.since(since) >= bound)
-    }
-
-    /// Returns whether the wait has lasted for `bound`, even if no request is open at this moment.
-    fn is_wait_overdue(&self, now: Instant, bound: Span) -> bool {
-        !self.is_abandoned(now) && self.wait_start.is_some_and(|start| now.since(start.at) >= bound)
-    }
-
-    /// Returns the start of the wait if it has lasted for `bound`, and a request is open or has
-    /// just failed.
-    fn stall_start(&self, now: Instant, bound: Span) -> Option<TimedEvent> {
-        let start = self.wait_start?;
-        let is_waiting = self.open_count > 0 || self.idle_since == Some(now);
-        (is_waiting && now.since(start.at) >= bound).then_some(start)
-    }
 }
 
 #[cfg(test)]

@@ -11,19 +11,20 @@
 //!
 //! A version need not arrive if it was never acknowledged, and only crashed replicas have it.
 //!
-//! The oracle has three layers. `KeyState` tracks the versions of one key. `Convergence::apply`
-//! derives the lags from them. `observe` raises one *finding* (a reported problem) for all overdue
-//! lags, and the finding is cleared when the last of them ends.
+//! `key_state` tracks the versions of each key, and `Convergence::apply` derives the lags from
+//! them. `observe` raises one finding for all overdue lags, and clears it when the last one ends.
+
+mod key_state;
 
 use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
-use super::TimedEvent;
+use self::key_state::KeyState;
 use super::open_writes::{OpenWrites, Version};
 use super::partitioned_store::{Divergence, PartitionDetector};
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::state::ground_truth::Member;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
@@ -58,10 +59,6 @@ pub(crate) static PROPERTY: Property = Property {
     class: None,
     headline: Headline::ongoing(HEADLINE_RANK, "DIVERGED", "The replicas are not converging."),
 };
-
-/// Maximum number of versions per key that are tracked as missing from some replica. Beyond that,
-/// the second oldest is dropped; the oldest is kept because lag is measured from it.
-const VERSIONS_MAX: usize = 64;
 
 /// Tracks the versions on each replica and how long each has been lagging.
 #[derive(Clone, Debug)]
@@ -107,12 +104,7 @@ impl Oracle for Convergence {
         if self.partition_detector.is_check_due(now) {
             self.check_partition(record, out);
         }
-        // A finding becomes a lasting violation once the cluster has been settled for longer than
-        // the bound. The cluster is *settled* while faults and process states do not change, and no
-        // more nodes are faulty or stopped than it must tolerate.
-        if self.has_finding() && !self.missed_recovery && truth.settled_for(now) > self.bound {
-            self.missed_recovery = !self.is_lag_excused(truth);
-        }
+        self.check_recovery(truth, now);
 
         self.apply(record, truth, out);
     }
@@ -133,7 +125,7 @@ impl Oracle for Convergence {
         Some(KIND.finding(now, event, Subject::World, &[event], text))
     }
 
-    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }
@@ -159,6 +151,16 @@ impl Convergence {
             partition_detector: PartitionDetector::new(bounds.progress_within),
             divergent_key: None,
             missed_recovery: false,
+        }
+    }
+
+    /// Sets `missed_recovery` if replicas still lag although the cluster has had time to recover.
+    fn check_recovery(&mut self, truth: &GroundTruth, now: Instant) {
+        if self.missed_recovery || !self.has_finding() {
+            return;
+        }
+        if truth.has_had_time_to_recover(now, self.bound) {
+            self.missed_recovery = !self.is_lag_excused(truth);
         }
     }
 
@@ -425,116 +427,6 @@ fn recovered_versions(record: &Record, replica: Address) -> &[StoredVersion] {
 
 fn is_alive(truth: &GroundTruth, node: Address) -> bool {
     truth.member(node).is_some_and(Member::lives)
-}
-
-/// The replication state of one key. In comparisons, `None` is older than every version.
-#[derive(Clone, Debug, Default)]
-struct KeyState {
-    /// The version stored by each replica.
-    stored_versions: SmallMap<Address, Version>,
-    /// The versions that some replica lacks, in the order in which they were first stored.
-    unreplicated: Vec<Unreplicated>,
-    /// Time since which at least one running replica has been lagging on this key, without
-    /// interruption.
-    lagging_since: Option<Instant>,
-    /// The newest version that was acknowledged to a client.
-    acknowledged: Option<Version>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Unreplicated {
-    version: Version,
-    first_stored: TimedEvent,
-}
-
-impl KeyState {
-    fn record_stored(
-        &mut self,
-        record: &Record,
-        replica: Address,
-        version: Version,
-        replica_count: usize,
-    ) {
-        self.stored_versions.insert(replica, version);
-
-        // Start to track a version when the first replica stores it, unless a newer one is already
-        // on its way.
-        let is_on_another_replica = self
-            .stored_versions
-            .iter()
-            .any(|(other, other_version)| *other != replica && *other_version >= version);
-        if !is_on_another_replica && self.is_newer_than_unreplicated(version) {
-            self.add_unreplicated(record, version);
-            if self.unreplicated.len() > VERSIONS_MAX {
-                self.unreplicated.remove(1);
-            }
-        }
-
-        // Once every replica has the key, stop tracking the versions that all of them have reached.
-        if self.stored_versions.len() == replica_count {
-            let oldest_stored = self.stored_versions.values().min().copied();
-            self.unreplicated.retain(|entry| Some(entry.version) > oldest_stored);
-        }
-    }
-
-    /// Forgets the unacknowledged versions that only crashed replicas have. Returns whether there
-    /// were any. A replica reports its versions again if it restarts.
-    fn forget_unacknowledged(&mut self, record: &Record, truth: &GroundTruth) -> bool {
-        let alive = self.stored_versions.iter().filter(|(replica, _)| is_alive(truth, **replica));
-        let newest_alive = alive.map(|(_, version)| *version).max();
-        let newest_required = newest_alive.max(self.acknowledged);
-        if self.newest_stored() <= newest_required {
-            return false;
-        }
-
-        self.stored_versions.retain(|_, version| Some(*version) <= newest_required);
-        self.unreplicated.retain(|entry| Some(entry.version) <= newest_required);
-
-        // `record_stored` skips a version if a newer one is already tracked. The newer ones are
-        // gone now, so track the newest version that a live replica has.
-        if let Some(version) = newest_alive
-            && self.is_newer_than_unreplicated(version)
-        {
-            self.add_unreplicated(record, version);
-        }
-        true
-    }
-
-    fn forget_replica(&mut self, record: &Record, replica: Address) {
-        let newest_before = self.newest_stored();
-        self.stored_versions.remove(&replica);
-
-        // If all replicas had the newest version, it was no longer tracked. Track it again, because
-        // this replica may have lost it.
-        if let Some(version) = newest_before
-            && self.unreplicated.is_empty()
-        {
-            self.add_unreplicated(record, version);
-        }
-
-        // A version that is newer than what the replicas still store can no longer spread.
-        let newest_left = self.newest_stored();
-        self.unreplicated.retain(|entry| Some(entry.version) <= newest_left);
-    }
-
-    fn add_unreplicated(&mut self, record: &Record, version: Version) {
-        self.unreplicated.push(Unreplicated { version, first_stored: TimedEvent::of(record) });
-    }
-
-    fn is_newer_than_unreplicated(&self, version: Version) -> bool {
-        self.unreplicated.iter().all(|entry| entry.version < version)
-    }
-
-    fn newest_stored(&self) -> Option<Version> {
-        self.stored_versions.values().max().copied()
-    }
-
-    /// Returns when the oldest version that `replica` lacks was first stored.
-    fn oldest_missing(&self, replica: Address) -> Option<TimedEvent> {
-        let stored = self.stored_versions.get(&replica).copied();
-        let missing = self.unreplicated.iter().find(|entry| stored < Some(entry.version))?;
-        Some(missing.first_stored)
-    }
 }
 
 #[cfg(test)]

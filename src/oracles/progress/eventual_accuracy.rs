@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{RECENT, TimedEvent, is_recovery};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_rounded;
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -112,7 +112,7 @@ impl Oracle for EventualAccuracy {
         Box::new(self.clone())
     }
 
-    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }

@@ -2,19 +2,20 @@
 //!
 //! A node that receives a newer version of the key counts as having the update. The time is
 //! measured from when the update is first stored, or from when a node that lacks it comes back up,
-//! whichever is later. No bound can hold during a partition or total message loss, so a delay is
-//! reported but tolerated while faults affect the nodes that have the update, or those that lack
-//! it. An update that is still missing at the end of the run is a violation.
+//! whichever is later.
 //!
-//! Two kinds of update need not arrive. One is a write that was never acknowledged, and that only
-//! crashed nodes had. The other is a delete of a key for which no running node has a value, since
-//! tombstones expire.
+//! No bound can hold during a partition or total message loss. A delay is therefore reported, but
+//! tolerated while faults affect the nodes that have the update, or those that lack it. An update
+//! that is still missing at the end of the run is a violation.
 //!
-//! If both sides of a partition keep writing a key, each side's newer versions hide the updates
-//! that it missed. The oracle therefore also reports a key whose replicas keep differing while the
-//! sides exchange no updates, and a node that exchanges updates in one direction only.
-//! Healthy nodes show the same symptoms if they overwrite a key before each other's updates arrive.
-//! These two checks therefore apply only if a fault or a setting can block updates (`Blocking`).
+//! Two kinds of update need not arrive:
+//!
+//! - A write that was never acknowledged, and that only crashed nodes had.
+//! - A delete of a key for which no running node has a value, since tombstones expire.
+//!
+//! Frequent writes can hide missed updates. For example, if partitioned n1 and n2 both keep writing
+//! k1, each soon has a newer version than the one that it missed. `Symptom` lists the further signs
+//! that the oracle looks for in that case.
 
 mod blocking;
 mod deliveries;
@@ -28,7 +29,7 @@ use super::one_way_isolation::{OneWayDetector, WaitingTo};
 use super::open_writes::{OpenWrites, Version};
 use super::partitioned_store::PartitionDetector;
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -95,11 +96,15 @@ struct Undelivered {
     symptom: Symptom,
 }
 
+/// How the oracle noticed that an update was not delivered.
+///
+/// Healthy nodes show the last two symptoms too, if they overwrite a key before each other's
+/// updates arrive. Those count only if a fault or a setting can block updates (see `Blocking`).
 #[derive(Clone, Copy, Debug)]
 enum Symptom {
     /// This version has missed its deadline.
     Overdue(Version),
-    /// The key differs between the sides of a partition.
+    /// The key keeps differing between two groups of nodes that exchange no updates.
     Partitioned,
     /// No update has travelled in this direction at this node.
     OneWay(Address, WaitingTo),
@@ -126,14 +131,8 @@ impl Oracle for EventualDelivery {
         }
 
         let undelivered = self.find_undelivered(self.divergent_key, now);
-        // A delay becomes a lasting violation once the cluster has been settled for longer than the
-        // bound. The cluster is *settled* while faults and process states do not change, and no
-        // more nodes are faulty or stopped than it must tolerate. If a fault or a stopped node
-        // remains, the update must also be overdue between two nodes that no fault affects.
-        if undelivered.is_some() && !self.missed_recovery && truth.settled_for(now) > self.bound {
-            let is_fault_free = truth.stable_since().is_some();
-            self.missed_recovery = is_fault_free
-                || (is_check_due && self.deliveries.is_overdue_between_healthy_nodes(truth, now));
+        if undelivered.is_some() && !self.missed_recovery {
+            self.missed_recovery = self.is_delay_unexcused(truth, now, is_check_due);
         }
         self.report(record, undelivered, out);
     }
@@ -149,7 +148,7 @@ impl Oracle for EventualDelivery {
         Some(KIND.finding(now, update.event, Subject::Key(update.key), &[update.event], text))
     }
 
-    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }
@@ -176,6 +175,20 @@ impl EventualDelivery {
             reported: None,
             missed_recovery: false,
         }
+    }
+
+    /// Returns whether no fault excuses an undelivered update. The costly part of this check runs
+    /// only if `is_check_due`.
+    fn is_delay_unexcused(&self, truth: &GroundTruth, now: Instant, is_check_due: bool) -> bool {
+        if !truth.has_had_time_to_recover(now, self.bound) {
+            return false;
+        }
+        let is_fault_free = truth.stable_since().is_some();
+        if is_fault_free {
+            return true;
+        }
+        // A fault or a stopped node remains. That is no excuse between two unaffected nodes.
+        is_check_due && self.deliveries.is_overdue_between_healthy_nodes(truth, now)
     }
 
     fn apply(&mut self, record: &Record, truth: &GroundTruth) {

@@ -15,7 +15,7 @@ use imbl::{OrdMap, OrdSet};
 use super::TimedEvent;
 use crate::english;
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -76,8 +76,9 @@ struct Completeness {
 #[derive(Clone, Copy, Debug)]
 struct Crash {
     start: TimedEvent,
-    /// When the bound began to run. It runs again if the crash had been detected, and an observer
-    /// that does not know of it comes up.
+    /// The time from which the bound is measured. This is first the time of the crash. If all
+    /// observers detect the crash, and a node that does not know of it comes up later, the bound is
+    /// measured again from then.
     undetected_since: Instant,
 }
 
@@ -102,10 +103,9 @@ impl Oracle for Completeness {
             }
             _ => {}
         }
-        // An undetected crash becomes a lasting violation once the cluster has been settled for
-        // longer than the bound. The cluster is *settled* while faults and process states do not
-        // change, and no more nodes are faulty or stopped than it must tolerate.
-        self.missed_recovery |= self.reported.is_some() && truth.settled_for(now) > self.bound;
+        if self.reported.is_some() && truth.has_had_time_to_recover(now, self.bound) {
+            self.missed_recovery = true;
+        }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
@@ -122,7 +122,7 @@ impl Oracle for Completeness {
         self.reported.is_some() || self.missed_recovery || self.oldest_overdue(now).is_some()
     }
 
-    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }

@@ -7,26 +7,25 @@
 //! al., OSDI 2022).
 //!
 //! *Goodput* is the rate of successful responses, and the *trigger* is the fault that started the
-//! overload. The oracle reports a collapse of goodput as a *finding*. A collapse that ends by
-//! itself was only a slow recovery, so its finding is retracted and the run does not count as
-//! stalled.
-//!
-//! The oracle compares a sliding window of recent requests with a *baseline*: the first period that
-//! had the same active faults and the same running nodes. A cluster that tolerated the loss of a
-//! node before a load surge must also tolerate it afterwards.
+//! overload. The oracle compares recent goodput with an earlier period (see `baselines`), and
+//! raises a finding if it has collapsed. A collapse that ends by itself was only a slow recovery,
+//! so its finding is retracted and the run does not count as stalled.
 
+mod baselines;
+mod instances;
 mod traffic;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use self::baselines::Baselines;
+use self::instances::Instances;
 use self::traffic::{ATTEMPTS_PERCENT_MIN, Baseline, SlidingWindow, Traffic};
 use super::RECENT;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, FaultId, InstanceEvent, Instant, ProcessState,
-    ProtocolEvent, Record, Span,
+    Address, ClientReport, EventId, EventKind, InstanceEvent, Instant, ProcessState, ProtocolEvent,
+    Record, Span,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -65,10 +64,6 @@ const COLLAPSE_FACTOR: u64 = 10;
 const LOAD_PERCENT_MAX: u64 = 150;
 /// From this many attempts per 100 requests, a finding blames retries even if a queue is full.
 const DOMINANT_ATTEMPTS_PERCENT: u64 = 200;
-/// Minimum number of responses that a period needs to serve as the baseline for normal goodput.
-const BASELINE_RESPONSES_MIN: u64 = 5;
-/// The value of `Member::took_role` for a node that has never reported a role.
-const NO_ROLE_EVENT: EventId = EventId(0);
 
 /// Detects a goodput collapse by comparing recent requests with a baseline.
 #[derive(Clone, Debug)]
@@ -77,13 +72,11 @@ struct Metastable {
     /// How long low goodput is expected after a trigger, while pending requests time out and queues
     /// drain. It counts as a metastable failure only if it lasts longer.
     grace_period: Span,
-
-    conditions: Conditions,
-    /// When the conditions last changed, or an instance last finished a normal start.
+    /// When the faults or stopped nodes last changed, or an instance last finished a normal start.
     grace_since: Instant,
-    current_period: Period,
-    /// For each set of conditions, its first period with enough responses.
-    baselines: SmallMap<Conditions, Baseline>,
+
+    baselines: Baselines,
+    instances: Instances,
     window: SlidingWindow,
 
     /// The time since which every sliding window has shown a collapse.
@@ -98,30 +91,6 @@ struct Metastable {
     last_timeout: Option<EventId>,
     /// The open requests that have been retried, by client and serial number.
     retried: BTreeMap<(Address, u32), Attempts>,
-    /// The service instances that are starting up.
-    starting: SmallMap<Address, Start>,
-    /// The nodes whose queue is full.
-    full_queues: Vec<Address>,
-    /// The impairments that nodes have reported and not yet recovered from.
-    impairments: BTreeSet<(Address, &'static str)>,
-}
-
-/// The active faults and stopped nodes. Goodput is compared only between periods in which these are
-/// equal.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Conditions {
-    /// The active faults, each with the number of its steps applied so far. When a fault escalates,
-    /// its count changes, so goodput is not compared across the escalation.
-    faults: BTreeMap<FaultId, u32>,
-    /// The paused or crashed nodes.
-    stopped: Vec<Address>,
-}
-
-/// The traffic since the conditions last changed.
-#[derive(Clone, Copy, Debug, Default)]
-struct Period {
-    traffic: Traffic,
-    first_request_at: Option<Instant>,
 }
 
 /// The attempts of an open request that has been retried. A request to a service graph can make
@@ -133,26 +102,22 @@ struct Attempts {
     latest: u16,
 }
 
-/// Why a service instance is starting.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Start {
-    /// A normal start, which counts as part of recovery.
-    Normal,
-    /// A restart by a liveness probe. Unlike a normal start, it does not extend the grace period.
-    FailedProbe,
-}
-
 impl Oracle for Metastable {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.had_intervention |= self.recovery_baseline.is_some() && is_intervention(&record.what);
+        if self.has_active_finding() && is_intervention(&record.what) {
+            self.had_intervention = true;
+        }
         match &record.what {
             EventKind::Client(report) => self.on_client_report(record, report, truth, out),
             EventKind::Noted(event) if let Some(node) = record.who => {
-                self.update_instances(node, event, record.at);
+                let has_finished_start = self.instances.observe(node, event);
+                if has_finished_start {
+                    self.grace_since = record.at;
+                }
             }
             // A fault starts, applies a step (`Pulled`) or ends, or a process changes state
             // (`Life`).
@@ -174,7 +139,7 @@ impl Oracle for Metastable {
     }
 
     fn has_retracted(&self) -> bool {
-        self.recovery_baseline.is_none() && !self.had_intervention
+        !self.has_active_finding() && !self.had_intervention
     }
 }
 
@@ -185,20 +150,21 @@ impl Metastable {
             // The time for the window to move past the trigger, for pending requests to time out,
             // and for a full queue to drain.
             grace_period: RECENT + bounds.deadline + bounds.backlog,
-            conditions: Conditions::default(),
             grace_since: Instant::ZERO,
-            current_period: Period::default(),
-            baselines: SmallMap::new(),
+            baselines: Baselines::default(),
+            instances: Instances::default(),
             window: SlidingWindow::default(),
             collapsed_since: None,
             recovery_baseline: None,
             had_intervention: false,
             last_timeout: None,
             retried: BTreeMap::new(),
-            starting: SmallMap::new(),
-            full_queues: Vec::new(),
-            impairments: BTreeSet::new(),
         }
+    }
+
+    /// Returns whether a collapse has been reported, and goodput has not recovered since.
+    const fn has_active_finding(&self) -> bool {
+        self.recovery_baseline.is_some()
     }
 
     /// Counts a client's report, and checks goodput whenever the window has moved.
@@ -223,8 +189,7 @@ impl Metastable {
     /// Adds a client's report to the current period and to the window's newest bucket. Also counts
     /// the attempts of each request, which `describe_feedback` averages.
     fn count_traffic(&mut self, record: &Record, report: &ClientReport, truth: &GroundTruth) {
-        self.current_period.first_request_at.get_or_insert(record.at);
-        self.current_period.traffic.count(report, truth);
+        self.baselines.count(report, truth, record.at);
         let bucket = self.window.newest_mut();
         bucket.count(report, truth);
 
@@ -253,21 +218,20 @@ impl Metastable {
     }
 
     fn is_in_grace_period(&self, now: Instant) -> bool {
-        now.since(self.grace_since) < self.grace_period
-            || self.starting.values().any(|start| *start == Start::Normal)
+        now.since(self.grace_since) < self.grace_period || self.instances.is_any_starting_normally()
     }
 
     /// Returns the baseline with which to compare goodput now. While a finding is active, that is
     /// the one from before the collapse. There is none during the grace period, or if no earlier
-    /// period had the current conditions.
+    /// period had the current faults and stopped nodes.
     fn baseline(&self, now: Instant) -> Option<Baseline> {
-        if self.recovery_baseline.is_some() {
+        if self.has_active_finding() {
             return self.recovery_baseline;
         }
         if self.is_in_grace_period(now) {
             return None;
         }
-        self.baselines.get(&self.conditions).copied()
+        self.baselines.current()
     }
 
     /// Raises a finding if goodput has been collapsed for the bound, and clears it once goodput is
@@ -289,7 +253,7 @@ impl Metastable {
             self.collapsed_since = None;
         }
 
-        if self.recovery_baseline.is_some() {
+        if self.has_active_finding() {
             let has_recovered = recent.responses * 2 >= baseline.responses_per_window();
             if has_recovered {
                 self.recovery_baseline = None;
@@ -318,15 +282,19 @@ impl Metastable {
         // goodput that healthy traffic would look like a collapse.
         let are_most_failing = recent.responses * 2 < recent.requests;
 
-        // Stateless services are recognised by no node ever reporting a role, such as leader. If
-        // they also report no impairment, only a request backlog can explain low goodput. Assume
-        // one even if no queue is full.
-        let is_stateless = truth.members().all(|(_, member)| member.took_role == NO_ROLE_EVENT);
-        let has_backlog =
-            !self.full_queues.is_empty() || (is_stateless && self.impairments.is_empty());
-        let has_feedback = recent.has_many_retries() || has_backlog;
-
+        let has_feedback = recent.has_many_retries() || self.has_backlog(truth);
         is_load_normal && is_goodput_low && are_most_failing && has_feedback
+    }
+
+    /// Returns whether a backlog of requests may be keeping goodput low.
+    fn has_backlog(&self, truth: &GroundTruth) -> bool {
+        if self.instances.first_full_queue().is_some() {
+            return true;
+        }
+        // Stateless services never report a role, such as leader. If they report no impairment
+        // either, only a backlog can explain low goodput, so assume one although no queue is full.
+        let has_roles = truth.members().any(|(_, member)| member.has_reported_role());
+        !has_roles && !self.instances.is_any_impaired()
     }
 
     fn describe(&self, recent: Traffic) -> String {
@@ -346,7 +314,7 @@ impl Metastable {
     /// give more attempts than a request is allowed.
     fn describe_feedback(&self, recent: Traffic) -> String {
         let attempts_percent = recent.attempts_of_ended * 100 / recent.ended.max(1);
-        if let Some(node) = self.full_queues.first()
+        if let Some(node) = self.instances.first_full_queue()
             && attempts_percent < DOMINANT_ATTEMPTS_PERCENT
         {
             format!("{node}'s queue is full")
@@ -360,74 +328,19 @@ impl Metastable {
         }
     }
 
-    /// Updates which instances are starting, have a full queue or are impaired, from an event that
-    /// `node` reported.
-    fn update_instances(&mut self, node: Address, event: &ProtocolEvent, now: Instant) {
-        match event {
-            ProtocolEvent::Instance(InstanceEvent::Starting) => {
-                self.starting.entry(node).or_insert(Start::Normal);
-            }
-            ProtocolEvent::Instance(InstanceEvent::Restarted(_)) => {
-                self.starting.insert(node, Start::FailedProbe);
-            }
-            ProtocolEvent::Instance(InstanceEvent::Started | InstanceEvent::Standby) => {
-                let start = self.starting.remove(&node);
-                if start == Some(Start::Normal) {
-                    self.grace_since = now;
-                }
-            }
-            ProtocolEvent::Overloaded { .. } if !self.full_queues.contains(&node) => {
-                self.full_queues.push(node);
-            }
-            ProtocolEvent::Relieved => self.full_queues.retain(|other| *other != node),
-            ProtocolEvent::Impaired { by: cause } => {
-                self.impairments.insert((node, cause));
-            }
-            ProtocolEvent::Mended { by: cause } => {
-                self.impairments.remove(&(node, cause));
-            }
-            _ => {}
-        }
-    }
-
-    /// Updates the active faults and stopped nodes from `record`. If they changed, starts a new
-    /// period.
+    /// Restarts the grace period if `record` changes the active faults or the stopped nodes.
     fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) {
         // A crash empties the node's queue.
         if let EventKind::Life(ProcessState::Down) = record.what
             && let Some(node) = record.who
         {
-            self.full_queues.retain(|other| *other != node);
+            self.instances.clear_full_queue(node);
         }
 
-        let mut conditions = self.conditions.clone();
-        match &record.what {
-            EventKind::Injected(fault) => {
-                conditions.faults.insert(*fault, 0);
-            }
-            // The fault has applied one more of its steps.
-            EventKind::Pulled { fault, .. } => *conditions.faults.entry(*fault).or_default() += 1,
-            EventKind::Healed(fault) => {
-                conditions.faults.remove(fault);
-            }
-            _ => conditions.stopped = truth.stopped_nodes().collect(),
+        let has_changed = self.baselines.update_conditions(record, truth);
+        if has_changed {
+            self.grace_since = record.at;
         }
-        if conditions != self.conditions {
-            self.start_period(conditions, record.at);
-        }
-    }
-
-    /// Starts a period under new conditions. The period that ends may become a baseline.
-    fn start_period(&mut self, conditions: Conditions, now: Instant) {
-        let old_conditions = std::mem::replace(&mut self.conditions, conditions);
-        let Period { traffic, first_request_at } = std::mem::take(&mut self.current_period);
-        if let Some(start) = first_request_at
-            && traffic.responses >= BASELINE_RESPONSES_MIN
-        {
-            let baseline = Baseline { traffic, duration: now.since(start) };
-            self.baselines.entry(old_conditions).or_insert(baseline);
-        }
-        self.grace_since = now;
     }
 }
 

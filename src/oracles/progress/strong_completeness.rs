@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::TimedEvent;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_over_bound;
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };

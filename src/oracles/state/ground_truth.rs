@@ -9,10 +9,6 @@
 //! - It is *stable* while no fault is active and all nodes are running.
 //! - It is *settled* while faults and process states do not change, and no more nodes are faulty or
 //!   stopped than it must tolerate. Five Raft nodes with one crashed are settled, but not stable.
-//!
-//! A *slot* is a position in the replicated log, from 1. A node *decides* a slot when it learns
-//! which entry is committed there. An *epoch* is a term, ballot or view. A fault acts through
-//! *primitives*: low-level effects, such as cutting one link.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +21,7 @@ use super::scenario_facts::ScenarioFacts;
 #[doc(hidden)]
 pub use crate::compat::types::oracles_state_ground_truth::*;
 use crate::oracles::Bounds;
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, NodeSelector, Op,
@@ -61,6 +57,11 @@ impl Member {
         self.life != ProcessState::Down
     }
 
+    /// Returns whether the node has ever reported a role, such as leader or follower.
+    pub(crate) fn has_reported_role(&self) -> bool {
+        self.took_role != EventId::default()
+    }
+
     /// Returns whether the node is a non-voting learner, whose replica does not count towards a
     /// quorum.
     pub fn only_listens(&self) -> bool {
@@ -74,7 +75,7 @@ impl Member {
     }
 }
 
-/// The first leader of an epoch.
+/// The first leader of an epoch (a term, ballot or view).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct EpochLeader {
     /// The leader's address.
@@ -122,7 +123,7 @@ pub struct GroundTruth {
     settled_since: Option<Instant>,
 
     logs: LogTracker,
-    /// The highest slot that two different nodes have decided.
+    /// The highest slot (log index) that two different nodes have decided.
     last_shared_slot: u64,
     history: History,
     observed_health: ObservedHealth,
@@ -245,11 +246,23 @@ impl GroundTruth {
         self.settled_since.is_some()
     }
 
-    /// Returns whether a stall at `now` counts as a violation. It does not count during the
-    /// recovery time: the first `progress_bound` after the cluster has settled. A cluster that is
-    /// not settled is not recovering, so its stall counts.
+    /// Returns whether the cluster is still allowed time to recover: it has settled, but less than
+    /// `progress_bound` ago. A cluster that is not settled is not recovering.
+    pub(crate) fn is_recovering(&self, now: Instant) -> bool {
+        self.settled_since.is_some_and(|since| now.since(since) < self.progress_bound)
+    }
+
+    /// Returns whether a lack of progress at `now` counts as a violation. It does, except during
+    /// the first `Bounds::progress_within` after the cluster has settled.
     pub fn is_due(&self, now: Instant) -> bool {
-        self.settled_since.is_none_or(|since| now.since(since) >= self.progress_bound)
+        !self.is_recovering(now)
+    }
+
+    /// Returns whether the cluster should have recovered by now. That is so once faults and process
+    /// states have not changed for longer than `bound`, provided that no more nodes are faulty or
+    /// stopped than the cluster must tolerate.
+    pub(crate) fn has_had_time_to_recover(&self, now: Instant, bound: Span) -> bool {
+        self.settled_for(now) > bound
     }
 
     /// Returns the committed log.
@@ -347,7 +360,7 @@ impl GroundTruth {
                 self.active_faults.insert(*fault, record.id);
                 self.update_stability(record.at);
             }
-            // One primitive of a fault has been applied.
+            // A fault has applied one of its primitives (single effects), such as a cut link.
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 self.byzantine.extend(newly_byzantine(record));
                 self.record_affected_nodes(*fault, primitive);
@@ -446,9 +459,8 @@ impl GroundTruth {
         self.current_leaders.retain(|leader| *leader != node);
     }
 
-    /// Sets `just_restarted`, and clears the log of that node unless `record` reports the log that
-    /// the node recovered (`Restored`). Such a report always comes directly after the boot, so
-    /// without one the log is empty.
+    /// Sets `just_restarted` at the first record after a node's reboot. If the node has recovered a
+    /// log from its disk, this record reports it (`Restored`). Otherwise the node's log is empty.
     fn finish_restart(&mut self, record: &Record) {
         let restored_node = match record.what {
             EventKind::Noted(ProtocolEvent::Restored(_)) => record.who,
@@ -513,16 +525,15 @@ impl GroundTruth {
 
     fn update_leaders(&mut self, record: &Record, node: Address, role: Role, epoch: u64) {
         self.current_leaders.retain(|leader| *leader != node);
-        // The roles that only one node may have at a time are leader and primary.
-        let is_leader = role.is_alone();
-        if is_leader {
+        if role.is_leader_or_primary() {
             self.current_leaders.push(node);
             self.epoch_leaders.entry(epoch).or_insert(EpochLeader { by: node, event: record.id });
         }
     }
 
-    /// Records that a node has decided `slot`. Only the first decision of a slot enters the decided
-    /// log. A later one by another node shows that the slot is shared.
+    /// Records that a node has decided `slot`, that is, learned which entry is committed there.
+    /// Only the first decision of a slot enters the decided log. A later one by another node shows
+    /// that the slot is shared.
     fn decide(&mut self, slot: u64, decision: Decision) {
         if let Some(first) = self.logs.find(slot) {
             if first.by != decision.by {
@@ -536,9 +547,8 @@ impl GroundTruth {
         self.logs.decide(slot, decision);
         self.first_decided = Some(slot);
         self.decision = Some(decision);
-        // An entry's value is the key of its request, or 0 if it has none.
-        if decision.entry.value != 0 {
-            self.history.record_decided_slot(decision.entry.value, slot);
+        if let Some(request_key) = decision.entry.request_key() {
+            self.history.record_decided_slot(request_key, slot);
         }
 
         // A decision that fills a gap extends the decided log by several slots. `extend_match`

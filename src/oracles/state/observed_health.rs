@@ -11,10 +11,8 @@
 //! users: unhealthy     Gray               Detected
 //! ```
 //!
-//! The users' view comes from a sliding window of their request *attempts*, of which the late and
-//! unanswered ones are *bad*. A monitor's view is its latest verdict. In a *service graph* (a
-//! scenario of services that call each other), clients also act as monitors, and `ServiceBaselines`
-//! adds further conditions for an instance to count as unhealthy.
+//! The users' view comes from a sliding window of their recent attempts at the node. An attempt is
+//! *bad* if its response is late or missing. A monitor's view is its latest health report.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -169,8 +167,7 @@ pub struct ObservedHealth {
     health_records: Vec<NodeHealth>,
     /// The transitions caused by the last record.
     changes: Vec<Change>,
-    /// The latency baselines of a service graph, in which the clients also act as monitors. `None`
-    /// for other protocols.
+    /// `None` unless the nodes are services that call each other.
     services: Option<ServiceBaselines>,
 }
 
@@ -183,8 +180,9 @@ struct Attempt {
     is_bad: bool,
 }
 
-/// The baseline against which the health of a service graph's instances is judged. Services have no
-/// common latency bound, and may fail some requests even without a fault.
+/// The baseline against which health is judged in a service graph, which is a scenario of services
+/// that call each other. Services have no common latency bound, and may fail some requests even
+/// without a fault. An instance must therefore meet further conditions to count as unhealthy.
 #[derive(Clone, Debug, Default)]
 struct ServiceBaselines {
     /// Whether a fault has ever been injected.
@@ -347,20 +345,28 @@ impl ObservedHealth {
         let attempts = self.users[node_index];
         let node = Address::Node(node_index as u16 + 1);
         for (monitor_index, &MonitorConfig { monitor, .. }) in self.monitors.iter().enumerate() {
-            // In a service graph, the node must also pass the higher threshold for services, and
-            // this monitor must have called it.
-            let mut is_unhealthy_to_users = attempts.find_ill();
-            if is_unhealthy_to_users && let Some(services) = &self.services {
-                is_unhealthy_to_users = services.is_unhealthy_to(monitor, node, attempts);
-            }
-
+            let is_unhealthy_to_users = self.is_unhealthy_to_users(monitor, node, attempts);
             let index = self.health_index(monitor_index, node_index);
             let health = &mut self.health_records[index];
-            let state = Cell::of(is_unhealthy_to_users, health.ill);
+            let is_unhealthy_to_monitor = health.ill;
+            let state = Cell::of(is_unhealthy_to_users, is_unhealthy_to_monitor);
             if state != health.cell {
                 self.changes.push(Change { monitor, node, was: health.cell, is: state });
                 health.enter(state, record);
             }
+        }
+    }
+
+    /// Returns the users' view of `node`, for comparison with the view of `monitor`.
+    fn is_unhealthy_to_users(&self, monitor: Address, node: Address, attempts: Users) -> bool {
+        let has_many_bad_attempts = attempts.find_ill();
+        if !has_many_bad_attempts {
+            return false;
+        }
+        match &self.services {
+            // In a service graph, the monitor is itself a client.
+            Some(services) => services.is_unhealthy_to(monitor, node, attempts),
+            None => true,
         }
     }
 

@@ -2,15 +2,14 @@
 //!
 //! Every write in a run has a unique value, so each read identifies the write that it observed.
 //! This makes the problem, which is NP-complete in general, tractable (Gibbons and Korach 1997,
-//! "Testing shared memories", §4). A write and the reads that observed it form a cluster. The
-//! cluster's zone is the interval between its earliest response and its latest invocation. The zone
-//! is *forward* if the response comes first (the register must have held the value throughout), and
-//! *backward* otherwise (the register need only have held it for an instant). The history is
-//! linearizable if and only if no read precedes its write, no two forward zones overlap, and no
-//! backward zone lies within a forward one.
+//! "Testing shared memories", §4).
 //!
-//! For example, this stale read makes the zone of 1 forward, and the backward zone of 2 lies within
-//! it:
+//! Take all operations that wrote or read one value. The value's *zone* is the interval between
+//! their earliest response and their latest invocation.
+//!
+//! - If the response comes first, the zone is *forward*: the register must have held the value
+//!   throughout the zone.
+//! - Otherwise it is *backward*: the register need only have held the value for an instant of it.
 //!
 //! ```text
 //! operations   [write 1]   [write 2]   [read 1]
@@ -18,9 +17,13 @@
 //! zone of 2                |<------|              backward
 //! ```
 //!
-//! Responses are processed in time order. A cluster's earliest response therefore never changes,
-//! clusters are created in that order, and the latest invocation only increases. So each response
-//! is checked only against the neighbours of the one zone that it changes, in O(log n + clients).
+//! This read is stale: the register must hold 1 throughout its zone, which leaves no instant for 2.
+//! In general, a history is linearizable if and only if no read precedes its write, no two forward
+//! zones overlap, and no backward zone lies within a forward one.
+//!
+//! Responses are processed in time order. A zone's earliest response therefore never changes, zones
+//! are created in that order, and the latest invocation only increases. So each response is checked
+//! only against the neighbours of the one zone that it changes, in O(log n + clients).
 
 use imbl::OrdMap;
 
@@ -30,7 +33,7 @@ use crate::sim::collections::ChunkedList;
 /// `FIRST_TIME`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct RegisterOp {
-    /// The request's `CallId::key`, or 0 for the implicit initial write.
+    /// The request's `CallId::key`, or `INITIAL_WRITE_ID`.
     pub request_id: u64,
     /// Invocation time.
     pub invoked_at: u64,
@@ -40,6 +43,8 @@ pub(crate) struct RegisterOp {
     pub is_read: bool,
 }
 
+/// The request ID of the implicit write of a register's initial state, which has no trace record.
+pub(crate) const INITIAL_WRITE_ID: u64 = 0;
 /// Logical time of the first trace record. Times 0 and 1 are the invocation and response of the
 /// register's implicit initial write.
 pub(crate) const FIRST_TIME: u64 = 2;
@@ -125,8 +130,12 @@ impl Register {
     /// Creates an empty register, modelled as an initial write of `None` before all other
     /// operations.
     pub fn new() -> Register {
-        let initial_write =
-            RegisterOp { request_id: 0, invoked_at: 0, responded_at: 1, is_read: false };
+        let initial_write = RegisterOp {
+            request_id: INITIAL_WRITE_ID,
+            invoked_at: 0,
+            responded_at: 1,
+            is_read: false,
+        };
         let mut zones = ChunkedList::default();
         zones.push(Zone { value: None, first: initial_write, last: initial_write });
         Register {

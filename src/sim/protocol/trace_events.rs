@@ -110,6 +110,11 @@ impl Slot {
         Slot { epoch, value: call.key(), content: Slot::content_of(op) }
     }
 
+    /// Returns the `CallId::key` of the entry's request, or `None` for an entry without one.
+    pub(crate) const fn request_key(&self) -> Option<u64> {
+        if self.value == 0 { None } else { Some(self.value) }
+    }
+
     /// Returns the hash of an operation.
     pub const fn content_of(op: Op) -> u64 {
         // The bit below the key tells a read (0) from a write (1).

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::format_transaction;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_rounded;
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };

@@ -16,7 +16,7 @@ use super::{format_transaction, subject};
 use crate::english;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding_facts::Request;
-use crate::oracles::oracle_set::newly_byzantine;
+use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
 use crate::sim::collections::{SmallMap, SnapshotMap};
 use crate::sim::{
@@ -98,9 +98,11 @@ struct Votes {
     kind: &'static Kind,
     nodes: u16,
     transactions: SnapshotMap<CallId, TransactionState>,
-    /// The nodes that may have sent a YES that this oracle never saw, so that AC3 does not require
-    /// one. Reports from Byzantine nodes are dropped. A node that replies before fsync can send a
-    /// vote and crash before reporting it, because votes are reported only once durable.
+    /// The nodes whose YES votes may not reach this oracle, so AC3 does not require them:
+    ///
+    /// - Byzantine nodes, whose reports are dropped.
+    /// - Nodes that reply before fsync. A vote is reported only once it is durable, so such a node
+    ///   can send its vote and crash before reporting it.
     unobserved_voters: BTreeSet<Address>,
     /// The last node to report the coordinator's role. It is tracked here because `GroundTruth`
     /// loses the role of a Byzantine node that crashes.
