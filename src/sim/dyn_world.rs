@@ -56,7 +56,8 @@ pub trait Sim: Debug + Send + Sync {
     /// Returns the ID that the next trace record will have.
     fn next_record(&self) -> EventId;
 
-    /// Returns a snapshot of the world for display.
+    /// Returns the scene to display: a snapshot of the nodes, the faulty links and the messages in
+    /// flight.
     fn scene(&self) -> WorldSnapshot;
 
     /// Returns a node's detailed state with at most `rows` log rows, or `None` if `node` is the
@@ -68,7 +69,8 @@ pub trait Sim: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Returns a node's utilization, or `None` if the node is not a service.
+    /// Returns the pressure on a service: how much of its capacity is in use. Returns `None` if the
+    /// node is not a service.
     fn pressure(&self, _node: Address) -> Option<Utilisation> {
         None
     }
@@ -95,7 +97,8 @@ pub trait Sim: Debug + Send + Sync {
         None
     }
 
-    /// Returns the simulator's internals, from which a built-in protocol reads its diagram.
+    /// Returns the kernel, which is the simulator's internal state, for downcasting. A built-in
+    /// protocol reads its nodes' states from it to draw its diagram.
     #[doc(hidden)]
     fn kernel(&self) -> Option<&dyn std::any::Any> {
         None

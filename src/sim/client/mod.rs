@@ -3,9 +3,8 @@
 //! Client implementations are in `workloads`.
 //!
 //! A client is a state machine: it receives a `ClientEvent`, and writes its requests, timers and
-//! `ClientReport`s to a `ClientOutbox`. The *oracles*, which check a run's guarantees, read the
-//! reports. A *monitor* is a client that checks the health of nodes. A request is a *call* in type
-//! names, and each retry of it is a new *attempt*.
+//! `ClientReport`s to a `ClientOutbox`. The property checkers read those reports. A health monitor
+//! implements `Client` too. In type names, a request is a *call*.
 //!
 //! The same types serve two kinds of run. A replicated store gets real reads and writes. A
 //! *service* in a graph of microservices stores no keys, so its requests and responses reuse `Op`
@@ -50,6 +49,9 @@ pub enum Op {
 /// only to stores that support deletes.
 pub const DELETED: u64 = 0;
 
+/// The number of low bits of a key that hold the request type, in a request to a service.
+const REQUEST_TYPE_BITS: u32 = 8;
+
 impl Op {
     /// Returns the key that the operation touches.
     pub const fn key(self) -> u64 {
@@ -61,12 +63,12 @@ impl Op {
     /// Stores a deadline in the upper seven bytes of the operation's key. This is possible only for
     /// requests to a service, which use just the low byte of the key (for the request type).
     pub(crate) const fn with_deadline(self, deadline: Instant) -> Op {
-        Op::Read { key: self.key() | deadline.0 << 8 }
+        Op::Read { key: self.key() | deadline.0 << REQUEST_TYPE_BITS }
     }
 
     /// Decodes the deadline that `with_deadline` stored in the key, if any.
     pub(crate) fn deadline(self) -> Option<Instant> {
-        let micros = self.key() >> 8;
+        let micros = self.key() >> REQUEST_TYPE_BITS;
         (micros > 0).then_some(Instant(micros))
     }
 }

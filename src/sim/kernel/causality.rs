@@ -76,8 +76,8 @@ impl TraceSink {
 
 impl Kernel {
     /// Notes, for display, that a fault first acted at `record`, which the trace itself may show
-    /// only later. `applied` is the record that applied the fault. Does nothing if it is `None`, if
-    /// the fault has been noted before, or if the run collects no such notes (`self.names`).
+    /// only later. `applied` is the record that applied the fault, or `None` if no fault was
+    /// involved. Each fault is noted once, and only if the run collects such notes (`self.names`).
     #[inline]
     pub(crate) fn note_influence(&mut self, record: EventId, applied: Option<EventId>) {
         if let Some(applied) = applied

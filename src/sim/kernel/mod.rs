@@ -4,15 +4,8 @@
 //! The kernel does not poll, does not scan all nodes for an event that concerns one, and does not
 //! depend on any protocol or client type.
 //!
-//! Terms used throughout the kernel:
-//!
-//! - A *record* is an entry in the trace, identified by an `EventId`. It lists earlier records as
-//!   its causes. Fields such as `applied` and `injected` hold the ID of a record.
-//! - An *identity* is the key from which an event derives its random values.
-//! - A *fault primitive* is one change that a fault makes, such as cutting a link.
-//! - An *equivocating* node is Byzantine, and runs two protocol instances under one address.
-//! - A *monitor* is a client that sends health checks.
-//! - A *switch* is a named on/off setting.
+//! Everything that happens becomes a *record* in the trace, which lists earlier records as its
+//! causes. Fields such as `applied` and `injected` hold the `EventId` of a record.
 
 mod apply_effects;
 mod causality;
@@ -56,6 +49,11 @@ use super::time::{Instant, Span};
 use super::trace::{Causes, EventId, EventKind, TraceSink};
 use crate::sim::script::directive::ScriptLine;
 
+// An `Identity` is the key from which an event derives its random values. Nodes, clients and
+// monitors start from separate ranges of keys. The range of the nodes starts at 0.
+const CLIENT_IDENTITIES: u64 = 1 << 32;
+const MONITOR_IDENTITIES: u64 = 2 << 32;
+
 /// Everything needed to build a kernel. Like `Setup`, but with the protocol and client types
 /// erased.
 pub(super) struct KernelSetup {
@@ -71,7 +69,8 @@ pub(super) struct KernelSetup {
     pub seed: u64,
 }
 
-/// A fault primitive that targets the leader and is deferred until there is one.
+/// A fault primitive (one change that a fault makes, such as a crash) that targets the leader, and
+/// is deferred until there is one.
 #[derive(Clone, Debug)]
 pub(super) struct AwaitingLeader {
     pub fault: FaultId,
@@ -127,13 +126,14 @@ pub(super) struct Kernel {
     /// were none.
     pub outcome_digest: u64,
     pub queue: Queue<PendingEvent>,
-    /// The nodes, followed by the second instances of equivocating nodes.
+    /// The nodes, followed by the second instances of equivocating nodes. Such a node is Byzantine,
+    /// and runs two protocol instances under one address.
     pub nodes: Vec<Node>,
     /// Number of nodes in the cluster, not counting the second instances of equivocating nodes.
     pub node_count: usize,
     pub second_instances: Vec<SecondInstance>,
     pub safeguards: Safeguards,
-    /// The clients, followed by the monitors.
+    /// The clients, followed by the monitors, which send health checks.
     pub client_hosts: Vec<ClientHost>,
     pub client_count: u16,
     pub link_faults: Overlays,
@@ -153,7 +153,7 @@ pub(super) struct Kernel {
     pub client_outbox: ClientOutbox,
     /// Takes control of the event order in a scripted run or in manual mode.
     pub director: Option<Box<director::Director>>,
-    /// The names of the protocol's rules that a switch can turn off, such as `adopt_highest`.
+    /// The names of the protocol's rules that can be turned off, such as `adopt_highest`.
     pub rules: &'static [&'static str],
     /// How the message names in a script are matched to messages.
     pub naming: super::script::Naming,
@@ -278,9 +278,9 @@ impl Kernel {
 
     fn start_client(&mut self, me: Address, sink: &mut TraceSink) {
         let id = self.emit(sink, Some(me), Causes::new, EventKind::Booted);
-        // The high 32 bits keep identities apart: 0 for nodes, 1 for clients and 2 for monitors.
-        let kind: u64 = if matches!(me, Address::Monitor(_)) { 2 } else { 1 };
-        let identity = Identity(mix(kind << 32 | me.index() as u64));
+        let range =
+            if matches!(me, Address::Monitor(_)) { MONITOR_IDENTITIES } else { CLIENT_IDENTITIES };
+        let identity = Identity(mix(range | me.index() as u64));
         self.client_outbox.reset(self.now, identity);
         let index = self.member_index(me);
         self.client_hosts[index].client.boot(&mut self.client_outbox);
@@ -298,16 +298,7 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let context = self.step_context(me, handled.identity);
-
-        // An overridden setting leaves no record when it acts. Note the first event that the node
-        // handles differently because of it.
-        if let Some(names) = &self.names
-            && let Some(setting) = self.nodes[me.index()].faults.switch_overrides.last()
-            && !names.influencers.contains(&setting.applied)
-            && self.program.depends_on_overrides(&context, event)
-        {
-            self.note_influence(handled.record, Some(setting.applied));
-        }
+        self.note_override_influence(me, &context, event, handled.record);
 
         let result = self.program.step(&context, event, &mut self.effects);
         // If the event is a message, save the handler's own account of what it did, for display.
@@ -333,6 +324,24 @@ impl Kernel {
         }
         self.update_digest(result.state_summary[0]);
         self.update_digest(result.state_summary[1]);
+    }
+
+    /// Notes, for display, the first event that a node handles differently because a fault has
+    /// overridden one of its settings. The trace has no record of this.
+    #[inline]
+    fn note_override_influence(
+        &mut self,
+        me: Address,
+        context: &StepContext,
+        event: &HostEvent,
+        record: EventId,
+    ) {
+        let Some(names) = &self.names else { return };
+        let Some(setting) = self.nodes[me.index()].faults.switch_overrides.last() else { return };
+        let is_noted = names.influencers.contains(&setting.applied);
+        if !is_noted && self.program.depends_on_overrides(context, event) {
+            self.note_influence(record, Some(setting.applied));
+        }
     }
 
     pub(super) fn step_client(
@@ -385,7 +394,7 @@ impl Sim for Kernel {
                 clippy::redundant_closure_for_method_calls,
                 reason = "its lifetime is generic"
             )]
-            return self.direct(sink, |direction| direction.advance());
+            return self.direct(sink, |run| run.advance());
         }
         let Some((at, pending)) = self.queue.pop() else { return false };
         invariant!(at >= self.now, "virtual time never runs backwards");
@@ -407,7 +416,7 @@ impl Sim for Kernel {
         self.update_digest(at.0);
         // A script line arrives encoded as an input, and goes to the director.
         if let Some(line) = ScriptLine::from_input(input) {
-            return self.direct(sink, |direction| direction.receive(line));
+            return self.direct(sink, |run| run.receive(line));
         }
         match input {
             Input::Inject(fault, plan) => self.inject(*fault, plan, sink),

@@ -137,26 +137,39 @@ impl Kernel {
 
     /// Sends a message, or holds it until the sender's preceding writes are durable.
     pub(crate) fn send(&mut self, envelope: Envelope, causes: SendCauses, sink: &mut TraceSink) {
+        let released_by = match self.departure(&envelope) {
+            Departure::Now => None,
+            Departure::NowByFault(applied) => Some(applied),
+            Departure::AfterSync => return self.hold_until_synced(envelope, causes),
+        };
+        self.route_and_transmit(envelope, causes, released_by, sink);
+    }
+
+    /// Decides when a message leaves its sender. As a rule, it must not reveal state that a crash
+    /// could still lose, so it waits for the sender's pending writes.
+    #[inline]
+    fn departure(&self, envelope: &Envelope) -> Departure {
         let instance = envelope.from.index();
         let node = &self.nodes[instance];
         let has_pending_write = node.last_synced < node.last_write;
-        let mut released_by = None;
-        // A message must not reveal state that a crash could still lose. The exceptions are a
-        // protocol that replies before fsync, an early-send fault, and a heartbeat on a slow disk.
-        if has_pending_write && !self.program.replies_before_fsync(instance) {
-            released_by = node.faults.early_sends.first().map(|active| active.applied);
-            if released_by.is_none() && !self.overtakes_slow_disk(&envelope) {
-                let fault = causes.fault.or(node.faults.latest_write_fault());
-                let held = HeldMessage {
-                    awaited_write: node.last_write,
-                    causes: SendCauses { fault, ..causes },
-                    envelope,
-                };
-                self.nodes[instance].held_messages.push_back(held);
-                return;
-            }
+        if !has_pending_write || self.program.replies_before_fsync(instance) {
+            return Departure::Now;
         }
-        self.route_and_transmit(envelope, causes, released_by, sink);
+        if let Some(early_send) = node.faults.early_sends.first() {
+            return Departure::NowByFault(early_send.applied);
+        }
+        if self.overtakes_slow_disk(envelope) { Departure::Now } else { Departure::AfterSync }
+    }
+
+    #[inline]
+    fn hold_until_synced(&mut self, envelope: Envelope, causes: SendCauses) {
+        let node = &mut self.nodes[envelope.from.index()];
+        let fault = causes.fault.or(node.faults.latest_write_fault());
+        node.held_messages.push_back(HeldMessage {
+            awaited_write: node.last_write,
+            causes: SendCauses { fault, ..causes },
+            envelope,
+        });
     }
 
     /// Returns whether a message may skip the wait for a faulty disk. Heartbeats and probes may,
@@ -386,6 +399,15 @@ impl Kernel {
             message.child(former_index)
         }
     }
+}
+
+/// When a message leaves its sender.
+enum Departure {
+    Now,
+    /// At once, because the fault applied at this record lets it skip the wait for fsync.
+    NowByFault(EventId),
+    /// Once the sender's pending writes are durable.
+    AfterSync,
 }
 
 /// The result of sending a message over a link.

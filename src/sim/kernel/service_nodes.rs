@@ -167,11 +167,15 @@ impl Kernel {
     /// only the timing of events, and could not tell an error from a success that took equally
     /// long.
     pub(super) fn hash_outcome(&mut self, report: &ClientReport, identity: Identity) {
-        // A request that was given up hashes as 1, and a read as its value, or as 2 if it has none.
-        // Other reports are left out.
+        // A read is hashed as its value. These numbers stand for the outcomes that have none.
+        const GAVE_UP: u64 = 1;
+        const READ_NOTHING: u64 = 2;
+
         let outcome = match *report {
-            ClientReport::GaveUp { .. } => 1,
-            ClientReport::Returned { outcome: Outcome::Read(value), .. } => value.unwrap_or(2),
+            ClientReport::GaveUp { .. } => GAVE_UP,
+            ClientReport::Returned { outcome: Outcome::Read(value), .. } => {
+                value.unwrap_or(READ_NOTHING)
+            }
             _ => return,
         };
         self.outcome_digest = mix(self.outcome_digest ^ identity.child(outcome).0);

@@ -29,6 +29,16 @@ use crate::sim::state_views::{
 };
 use crate::sim::time::{Instant, Span};
 
+/// The numbers that stand for the kinds of `Outcome` in the summary of a response.
+mod outcome_code {
+    pub const NO_VALUE: u64 = 0;
+    pub const VALUE: u64 = 1;
+    pub const WRITTEN: u64 = 2;
+    pub const REFUSED: u64 = 3;
+    pub const BUSY: u64 = 4;
+    pub const REDIRECT: u64 = 5;
+}
+
 fn describe_request(call: CallId, op: Op) -> MessageSummary {
     let (writes, value) = match op {
         Op::Read { .. } => (0, 0),
@@ -37,16 +47,17 @@ fn describe_request(call: CallId, op: Op) -> MessageSummary {
     MessageSummary::new(&CALL, [u64::from(call.serial), op.key(), writes, value])
 }
 
-/// Summarizes a response. `MessageSummary::answers` must decode the same outcome codes. A redirect
-/// to node 0 names no node.
+/// Summarizes a response. A redirect that names no node is stored as a redirect to node 0.
 pub(crate) fn describe_response(call: CallId, outcome: Outcome) -> MessageSummary {
     let (kind, number) = match outcome {
-        Outcome::Read(None) => (0, 0),
-        Outcome::Read(Some(value)) => (1, value),
-        Outcome::Written => (2, 0),
-        Outcome::Refused => (3, 0),
-        Outcome::Busy => (4, 0),
-        Outcome::Redirect(to) => (5, u64::from(to.and_then(Address::node).unwrap_or(0))),
+        Outcome::Read(None) => (outcome_code::NO_VALUE, 0),
+        Outcome::Read(Some(value)) => (outcome_code::VALUE, value),
+        Outcome::Written => (outcome_code::WRITTEN, 0),
+        Outcome::Refused => (outcome_code::REFUSED, 0),
+        Outcome::Busy => (outcome_code::BUSY, 0),
+        Outcome::Redirect(to) => {
+            (outcome_code::REDIRECT, u64::from(to.and_then(Address::node).unwrap_or(0)))
+        }
     };
     MessageSummary::new(&ANSWER, [u64::from(call.serial), kind, number, 0])
 }
@@ -68,11 +79,11 @@ impl MessageSummary {
     pub fn answers(&self) -> Option<Outcome> {
         let [_, kind, number, _] = self.values;
         let outcome = match kind {
-            0 => Outcome::Read(None),
-            1 => Outcome::Read(Some(number)),
-            2 => Outcome::Written,
-            3 => Outcome::Refused,
-            4 => Outcome::Busy,
+            outcome_code::NO_VALUE => Outcome::Read(None),
+            outcome_code::VALUE => Outcome::Read(Some(number)),
+            outcome_code::WRITTEN => Outcome::Written,
+            outcome_code::REFUSED => Outcome::Refused,
+            outcome_code::BUSY => Outcome::Busy,
             _ => Outcome::Redirect((number > 0).then_some(Address::Node(number as u16))),
         };
         (*self.kind == ANSWER).then_some(outcome)

@@ -103,10 +103,15 @@ impl Topology {
 
     /// Returns a node's location, or `None` for a client, a monitor or a node without one.
     pub fn place(&self, address: Address) -> Option<&NodeLocation> {
+        self.location(address)
+    }
+
+    fn location(&self, address: Address) -> Option<&NodeLocation> {
         if address.is_node() { self.locations.get(address.index()) } else { None }
     }
 
-    /// Returns the nodes in `1..=node_count` that belong to the named domain.
+    /// Returns the nodes in `1..=node_count` that belong to the domain called `name`, such as
+    /// the zone `a`.
     pub fn named(&self, domain: Domain, name: &str, node_count: u16) -> Vec<Address> {
         let all_nodes = (1..=node_count).map(Address::Node);
         all_nodes.filter(|node| self.location_or_default(*node).is_in(domain, name)).collect()
@@ -124,7 +129,7 @@ impl Topology {
     }
 
     fn location_or_default(&self, node: Address) -> NodeLocation {
-        self.place(node).cloned().unwrap_or_default()
+        self.location(node).cloned().unwrap_or_default()
     }
 
     /// Returns whether two addresses are in the same zone, in different zones or in different
@@ -133,7 +138,7 @@ impl Topology {
         if self.is_single_zone {
             return Distance::Near;
         }
-        match (self.place(a), self.place(b)) {
+        match (self.location(a), self.location(b)) {
             (Some(a), Some(b)) if a.region != b.region => Distance::CrossRegion,
             (Some(a), Some(b)) if a.zone != b.zone => Distance::CrossZone,
             _ => Distance::Near,

@@ -1,19 +1,16 @@
-//! Assigns names as a run goes on, and notes what each message carries.
+//! Assigns display names as a run goes on, and notes what each message carries.
 //!
-//! A trace record has room for only four numbers from a message, so the kernel passes whole
-//! messages to the register. Only the world of a `Session` has a register, and it never affects the
-//! run.
+//! A name is a short label, such as `A` or `w7` for a written value, and `b12` for a block. A trace
+//! record has room for only four numbers from a message, so the kernel passes whole messages to the
+//! `Register`. Only the world of a `Session` has a register, and it never affects the run.
 //!
-//! A message's *subject* is the item that it is about, such as the block in a proposal. Its other
-//! items are its *cargo*. If a fault alters a message, the false item takes the place of the
-//! subject.
+//! A message's *subject* is the item that it is about, such as the block in a proposal. For each
+//! message, the kernel makes these calls:
 //!
-//! A name is a short label for display, such as `A` or `w7` for a written value, and `b12` for a
-//! block. Blocks at the same height are *rivals*, and are numbered: `b12`, `b12.2`.
-//!
-//! For each message, the kernel first calls `name_subject`. If a fault alters the message, the
-//! kernel passes a `snapshot` from before and after to `observe_alteration`. When the message
-//! leaves, it calls `observe_send`, which adds to the `Notes`.
+//! 1. `name_subject` names the subject, before any fault can alter it.
+//! 2. If a fault alters the message, `observe_alteration` compares a `snapshot` from before with
+//!    one from after. The false item then takes the place of the subject.
+//! 3. When the message leaves, `observe_send` adds its contents to the `Notes`.
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -66,7 +63,8 @@ pub(crate) struct Register {
     altered_values: OrdSet<u64>,
     /// The names assigned so far to items that have a hash.
     names_by_hash: OrdMap<u64, Name>,
-    /// The number of blocks at each height, or of orders to attack in each slot.
+    /// The number of rivals: blocks at the same height, or orders to attack in the same slot.
+    /// Rivals are told apart by a number, as in `b12` and `b12.2`.
     rival_counts: OrdMap<u64, u32>,
     read_count: u32,
     fake_count: u32,
@@ -90,7 +88,8 @@ struct Alteration {
 pub(crate) struct Notes {
     /// The subject or false item of each message, with the trace record that sent the message.
     pub sent: Vec<(EventId, Name)>,
-    /// The cargo of each unaltered message, with the trace record that sent the message.
+    /// The cargo (the items other than the subject) of each unaltered message, with the trace
+    /// record that sent the message.
     pub cargo: Vec<(EventId, Cargo)>,
     /// What each node did with a message, with the trace record of its arrival.
     pub reactions: Vec<(EventId, Reaction)>,

@@ -94,10 +94,10 @@ impl ScriptLine {
     /// n1`.
     pub fn to_input(&self, at: Instant) -> Input {
         // A directive stops the clock, so that no timer fires by itself. A heal at a given time
-        // does not need that, so it can be an ordinary input. A line without a time has an `at` of
-        // zero.
+        // needs no stopped clock, so it can be an ordinary input.
+        let has_given_time = at > Instant::ZERO;
         if let Sentence::Heal(fault) = self.sentence
-            && at > Instant::ZERO
+            && has_given_time
         {
             return Input::Heal(fault);
         }

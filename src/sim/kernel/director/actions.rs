@@ -1,10 +1,10 @@
-//! Carries out script commands, called *sentences*, such as `crash n1` or `n2 times out`.
+//! Carries out the commands of a script, such as `crash n1` or `n2 times out`.
 //!
-//! Most sentences are actions. The others are *rules*, such as `drop Accept n1 -> n3`, which stay
-//! active and intercept messages (see `messages`). A sentence that can do nothing returns a `Miss`,
-//! which says why.
+//! A command is a `Sentence`. Most are actions, which take effect at once. The others are *rules*,
+//! such as `drop Accept n1 -> n3`, which stay active and intercept messages (see `messages`). A
+//! command that can do nothing returns a `Miss`, which says why.
 
-use super::{Clock, Direction, Miss};
+use super::{Clock, DirectedRun, Miss};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::protocol::TimerKind;
@@ -54,58 +54,75 @@ fn matches_name(kind: TimerKind, name: Option<&str>) -> bool {
     }
 }
 
-impl Direction<'_> {
-    pub(super) fn perform(&mut self, cue: ScriptLine) -> Result<(), Miss> {
+impl DirectedRun<'_> {
+    pub(super) fn perform(&mut self, script_line: ScriptLine) -> Result<(), Miss> {
         // A new action ends the rules that have acted, once no message is in flight for them to
         // catch. Delivering a message or stopping the clock does not count as a new action.
-        let is_new_action = !cue.sentence.is_rule()
-            && !matches!(cue.sentence, Sentence::Deliver(_) | Sentence::StopClock);
+        let is_new_action = !script_line.sentence.is_rule()
+            && !matches!(script_line.sentence, Sentence::Deliver(_) | Sentence::StopClock);
         if is_new_action && self.director.is_quiet() {
-            self.end_spent_rules();
+            self.end_applied_rules();
         }
-        match cue.sentence {
+        match script_line.sentence {
             Sentence::Request { client, writes, key, node } => {
                 self.request(client, writes, key, node);
             }
-            Sentence::Fire { owner: who, timer } if who.is_node() => {
-                self.fire_at_node(who, timer.as_deref(), cue.fault)?;
+            Sentence::Fire { owner, timer } => {
+                self.fire(owner, timer.as_deref(), script_line.fault)?;
             }
-            Sentence::Fire { owner: who, timer: Some(timer) } => {
-                self.fire_at_client(who, &timer)?;
-            }
-            Sentence::Fire { owner: who, timer: None } => {
-                // A client that times out also retries, without its backoff. `Patience` is the
-                // timeout of one attempt. Only the timers' names matter, so any serial will do. The
-                // line succeeds if either timer fires.
-                let timed_out =
-                    self.fire_at_client(who, ClientTimer::Patience { serial: 0 }.name());
-                let retried = self.fire_at_client(who, ClientTimer::Retry { serial: 0 }.name());
-                retried.or(timed_out)?;
-            }
-            Sentence::Crash(node) if self.process_state(node) == ProcessState::Down => {
-                return Err(Miss::NotRunning);
-            }
-            Sentence::Crash(node) => self.crash(node, cue.fault),
-            Sentence::Restart(node) if self.process_state(node) != ProcessState::Down => {
-                return Err(Miss::NotCrashed);
-            }
-            Sentence::Restart(node) => {
-                // A node restarts when the faults that keep it down are healed.
-                for active in self.kernel.nodes[node.index()].faults.process_faults.clone() {
-                    self.kernel.heal(active.fault, self.sink);
+            Sentence::Crash(node) => {
+                if self.process_state(node) == ProcessState::Down {
+                    return Err(Miss::NotRunning);
                 }
+                self.crash(node, script_line.fault);
             }
+            Sentence::Restart(node) => self.restart(node)?,
             Sentence::Wait(span) => self.start_clock(Clock::RunningUntil(self.kernel.now + span)),
             Sentence::Deliver(pattern) => self.deliver(&pattern)?,
-            Sentence::Intercept(..) | Sentence::CrashAfter { .. } => self.arm(cue),
-            Sentence::Heal(fault) if !self.kernel.faults.contains_key(&fault) => {
-                return Err(Miss::NoFault);
+            Sentence::Intercept(..) | Sentence::CrashAfter { .. } => self.arm(script_line),
+            Sentence::Heal(fault) => {
+                if !self.kernel.faults.contains_key(&fault) {
+                    return Err(Miss::NoFault);
+                }
+                self.kernel.heal(fault, self.sink);
             }
-            Sentence::Heal(fault) => self.kernel.heal(fault, self.sink),
             Sentence::StartClock => self.finish(),
             // `Start` took effect when the disks were built, and receiving any line stops the
             // clock. `Settle` only ends the rules before it, which has happened by now.
             Sentence::Start { .. } | Sentence::Settle | Sentence::StopClock => {}
+        }
+        Ok(())
+    }
+
+    /// Fires the timer called `name` at a node or client, or its timeout if there is no name.
+    fn fire(&mut self, owner: Address, name: Option<&str>, fault: FaultId) -> Result<(), Miss> {
+        if owner.is_node() {
+            return self.fire_at_node(owner, name, fault);
+        }
+        match name {
+            Some(name) => self.fire_at_client(owner, name),
+            None => self.time_out_client(owner),
+        }
+    }
+
+    /// Makes a client's attempt time out, and retries it without waiting for the backoff. Succeeds
+    /// if either of the two timers fires.
+    fn time_out_client(&mut self, client: Address) -> Result<(), Miss> {
+        // Only the timers' names matter, so any serial number will do.
+        let attempt_timeout = ClientTimer::Patience { serial: 0 };
+        let backoff = ClientTimer::Retry { serial: 0 };
+        let timed_out = self.fire_at_client(client, attempt_timeout.name());
+        let retried = self.fire_at_client(client, backoff.name());
+        retried.or(timed_out)
+    }
+
+    /// Restarts a crashed node, by healing the faults that keep it down.
+    fn restart(&mut self, node: Address) -> Result<(), Miss> {
+        if self.process_state(node) != ProcessState::Down {
+            return Err(Miss::NotCrashed);
+        }
+        for active in self.kernel.nodes[node.index()].faults.process_faults.clone() {
+            self.kernel.heal(active.fault, self.sink);
         }
         Ok(())
     }

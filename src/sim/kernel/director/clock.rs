@@ -5,7 +5,7 @@
 //! and the others go on its `agenda`, from which it processes them in order. Starting the clock
 //! puts both back.
 
-use super::{Clock, Direction};
+use super::{Clock, DirectedRun};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::event_queue::Queue;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
@@ -28,7 +28,7 @@ const fn is_background_request(event: &PendingEvent) -> bool {
     )
 }
 
-impl Direction<'_> {
+impl DirectedRun<'_> {
     pub(super) fn stop_clock(&mut self) {
         if !matches!(self.director.clock, Clock::StoppedSince(_)) {
             self.director.clock = Clock::StoppedSince(self.kernel.now);

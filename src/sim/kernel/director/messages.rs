@@ -4,10 +4,10 @@
 //! It selects messages by a `Pattern`. A pattern with a *rank*, as in `#2 Accept n1 -> n3`, selects
 //! only that match, counting from 1.
 //!
-//! Each rule has a fault ID. The fault is injected when the rule first acts. That of a `drop`,
-//! `hold` or `duplicate` rule is healed once the rule has ended and holds no message.
+//! Each rule appears in the trace as a fault, which is injected when the rule first acts. The fault
+//! of a `drop`, `hold` or `duplicate` rule is healed once the rule has ended and holds no message.
 
-use super::{Direction, Director, HeldByRule, Miss, Rule};
+use super::{DirectedRun, Director, HeldByRule, Miss, Rule};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::script::directive::ScriptLine;
@@ -34,7 +34,7 @@ impl Director {
     pub fn waiting(&self, world: &dyn Sim) -> Vec<Waiting> {
         let Some(kernel) = Kernel::of(world) else { return Vec::new() };
         let describe = |envelope: &Envelope, index: usize, is_held: bool| {
-            let Heading { from, to, detail } = kernel.heading(envelope);
+            let MessageHeader { from, to, detail } = kernel.header(envelope);
             Waiting { from, to, detail, sent: envelope.sent, is_held, index }
         };
         let mut waiting = Vec::new();
@@ -53,20 +53,21 @@ impl Director {
 
 impl Rule {
     fn is_crash_due(&self) -> bool {
-        matches!(self.cue.sentence, Sentence::CrashAfter { count, .. } if self.seen == count)
+        let Sentence::CrashAfter { count, .. } = self.script_line.sentence else { return false };
+        self.match_count == count
     }
 }
 
 /// The sender, recipient and summary of a message, as the trace shows them.
-struct Heading {
+struct MessageHeader {
     from: Address,
     to: Address,
     detail: MessageSummary,
 }
 
 impl Kernel {
-    fn heading(&self, envelope: &Envelope) -> Heading {
-        Heading {
+    fn header(&self, envelope: &Envelope) -> MessageHeader {
+        MessageHeader {
             from: self.public_address(envelope.from),
             to: self.public_address(envelope.to),
             detail: self.describe(envelope.payload),
@@ -74,7 +75,7 @@ impl Kernel {
     }
 }
 
-impl Direction<'_> {
+impl DirectedRun<'_> {
     /// Removes the waiting message that a pattern selects, or the first if it has no rank.
     fn take(&mut self, pattern: &Pattern) -> Option<Envelope> {
         let waiting = self.director.waiting(self.kernel);
@@ -104,8 +105,8 @@ impl Direction<'_> {
     }
 
     /// Arms a rule. In manual mode, one that names a waiting message acts on it at once.
-    pub(super) fn arm(&mut self, cue: ScriptLine) {
-        let named_message = match &cue.sentence {
+    pub(super) fn arm(&mut self, script_line: ScriptLine) {
+        let named_message = match &script_line.sentence {
             Sentence::Intercept(_, pattern)
                 if self.director.is_manual && pattern.rank.is_some() =>
             {
@@ -114,7 +115,7 @@ impl Direction<'_> {
             _ => None,
         };
         let rule = self.director.rules.len();
-        self.director.rules.push(Rule { cue, seen: 0, applied: None });
+        self.director.rules.push(Rule { script_line, match_count: 0, applied: None });
 
         let Some(envelope) = named_message else { return };
         if let Some(passed) = self.intercept(rule, envelope) {
@@ -138,14 +139,14 @@ impl Direction<'_> {
 
     /// Counts a message in every rule whose pattern it matches. Returns the first rule that acts on it.
     fn count_against_rules(&mut self, envelope: &Envelope) -> Option<usize> {
-        let Heading { from, to, detail } = self.kernel.heading(envelope);
+        let MessageHeader { from, to, detail } = self.kernel.header(envelope);
         let mut first = None;
         for (index, rule) in self.director.rules.iter_mut().enumerate() {
-            if let Sentence::Intercept(_, pattern) = &rule.cue.sentence
+            if let Sentence::Intercept(_, pattern) = &rule.script_line.sentence
                 && pattern.matches(from, to, &detail, self.kernel.naming)
             {
-                rule.seen += 1;
-                if first.is_none() && pattern.rank.is_none_or(|rank| rank == rule.seen) {
+                rule.match_count += 1;
+                if first.is_none() && pattern.rank.is_none_or(|rank| rank == rule.match_count) {
                     first = Some(index);
                 }
             }
@@ -156,10 +157,10 @@ impl Direction<'_> {
     /// Applies the rule at `index` to a message. Returns the message if it should still be
     /// delivered, as the original of a duplicate is.
     fn intercept(&mut self, index: usize, envelope: Envelope) -> Option<Envelope> {
-        let Rule { cue: ScriptLine { fault, sentence, .. }, applied, .. } =
+        let Rule { script_line: ScriptLine { fault, sentence, .. }, applied, .. } =
             self.director.rules[index].clone();
         let Sentence::Intercept(interception, pattern) = sentence else { return Some(envelope) };
-        let Heading { from, to, .. } = self.kernel.heading(&envelope);
+        let MessageHeader { from, to, .. } = self.kernel.header(&envelope);
         let applied = match applied {
             Some(applied) => applied,
             None => self.announce_on_link(fault, from, to),
@@ -202,49 +203,49 @@ impl Direction<'_> {
 
     /// Delivers a message, then crashes the receiver if that completes a `crash ... after` rule.
     fn arrive(&mut self, envelope: Envelope) {
-        let Heading { to, detail, .. } = self.kernel.heading(&envelope);
+        let MessageHeader { to, detail, .. } = self.kernel.header(&envelope);
         self.kernel.process_pending(PendingEvent::Deliver(envelope), self.sink);
         if !to.is_node() || self.process_state(to) == ProcessState::Down {
             return;
         }
 
         for rule in &mut self.director.rules {
-            if let Sentence::CrashAfter { node, name, .. } = &rule.cue.sentence
+            if let Sentence::CrashAfter { node, name, .. } = &rule.script_line.sentence
                 && *node == to
                 && self.kernel.naming.refers_to(name, &detail)
             {
-                rule.seen += 1;
+                rule.match_count += 1;
             }
         }
 
         let due: Vec<Rule> =
             self.director.rules.extract_if(.., |rule| rule.is_crash_due()).collect();
         for rule in due {
-            self.crash(to, rule.cue.fault);
+            self.crash(to, rule.script_line.fault);
         }
     }
 
     /// Ends all rules, and records those that never acted as having matched no message.
     pub(super) fn end_rules(&mut self) {
-        self.end_spent_rules();
+        self.end_applied_rules();
         for rule in self.director.rules.drain(..) {
-            self.director.misses.push((rule.cue.line, Miss::NoMessage));
+            self.director.misses.push((rule.script_line.line, Miss::NoMessage));
         }
     }
 
     /// Ends the rules that have acted. The others stay, because in manual mode the user enters a
     /// rule before the action that it is meant for.
-    pub(super) fn end_spent_rules(&mut self) {
-        let spent: Vec<Rule> =
+    pub(super) fn end_applied_rules(&mut self) {
+        let applied: Vec<Rule> =
             self.director.rules.extract_if(.., |rule| rule.applied.is_some()).collect();
-        for rule in spent {
-            self.heal_if_over(rule.cue.fault);
+        for rule in applied {
+            self.heal_if_over(rule.script_line.fault);
         }
     }
 
     /// Heals a rule's fault once neither the rule nor any message that it held remains.
     fn heal_if_over(&mut self, fault: FaultId) {
-        let has_rule = self.director.rules.iter().any(|rule| rule.cue.fault == fault);
+        let has_rule = self.director.rules.iter().any(|rule| rule.script_line.fault == fault);
         if !has_rule && !self.director.holds(fault) {
             self.kernel.heal(fault, self.sink);
         }
@@ -255,7 +256,7 @@ impl Direction<'_> {
         let Kernel { faults, queue, now, .. } = &mut *self.kernel;
         self.director
             .rules
-            .retain(|rule| rule.applied.is_none() || faults.contains_key(&rule.cue.fault));
+            .retain(|rule| rule.applied.is_none() || faults.contains_key(&rule.script_line.fault));
         for held in self.director.held.extract_if(.., |held| !faults.contains_key(&held.fault)) {
             queue.push(*now, PendingEvent::Deliver(held.envelope));
         }

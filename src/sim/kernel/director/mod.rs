@@ -1,9 +1,8 @@
 //! The director, which controls the order of events in a scripted run or in manual mode. Other runs
 //! have no `Director`.
 //!
-//! A script is a list of commands, called *sentences*. In manual mode, the user enters them one by
-//! one. A sentence is either an *action*, or a *rule* that applies to messages until the next
-//! action:
+//! A script is a list of commands, which the user enters one by one in manual mode. A command (a
+//! `Sentence`) is either an *action*, or a *rule* that applies to messages until the next action:
 //!
 //! ```text
 //! c1 writes k1 at n1      an action
@@ -13,7 +12,7 @@
 //!
 //! Meanwhile, the *clock is stopped*: messages and disk writes still take time, but no timer fires
 //! by itself. To achieve that, the director empties the kernel's queue after each step. It sets the
-//! timers aside, and puts the other events on its own *agenda*, which it processes one at a time.
+//! timers aside, and processes the other events itself, one at a time.
 
 mod actions;
 mod clock;
@@ -29,8 +28,8 @@ use crate::sim::script::directive::ScriptLine;
 use crate::sim::script::{Naming, Sentence};
 use crate::sim::{EventId, FaultId, Instant, Sim, Span, TraceSink};
 
-/// The least time between two events while the clock is stopped, in microseconds. A user's command
-/// takes 1 µs, so one fits between any two events.
+/// The least time between two events while the clock is stopped: 2 µs. A user's command takes 1 µs,
+/// so there is room for a command between any two events.
 const GAP: Span = Span(2);
 
 /// Whether timers run.
@@ -56,15 +55,16 @@ pub(crate) enum Miss {
     NotCrashed,
     /// The fault to heal is not active.
     NoFault,
+    /// The run ended before the line began.
     NotReached,
 }
 
 /// An active `drop`, `hold`, `duplicate` or `crash ... after` line.
 #[derive(Clone, Debug)]
 struct Rule {
-    cue: ScriptLine,
+    script_line: ScriptLine,
     /// Number of messages that have matched so far.
-    seen: u32,
+    match_count: u32,
     /// The record at which the rule first acted.
     applied: Option<EventId>,
 }
@@ -79,7 +79,7 @@ struct HeldByRule {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Director {
     pub clock: Clock,
-    /// The script's lines that have not begun. A *cue* is a script line.
+    /// The script's lines that have not begun.
     pub cues: VecDeque<ScriptLine>,
     /// The lines that have begun, each with the ID of the first trace record after its start.
     pub begun: Vec<(ScriptLine, EventId)>,
@@ -99,12 +99,16 @@ pub(crate) struct Director {
     agenda: VecDeque<(Instant, PendingEvent)>,
 }
 
-/// Sets up a new world. `rules` names the protocol's own rules that a switch can turn off, which
-/// are unrelated to script rules. `seed` is the seed for after the script. It is `None` if there is
-/// no script, and then no director is created.
-pub(crate) fn prepare(world: &mut dyn Sim, rules: &'static [&'static str], seed: Option<u64>) {
+/// Sets up a new world. `optional_protocol_rules` names the parts of the protocol that can be
+/// turned off, such as `adopt_highest`. `seed` is the seed for after the script. It is `None` if
+/// there is no script, and then no director is created.
+pub(crate) fn prepare(
+    world: &mut dyn Sim,
+    optional_protocol_rules: &'static [&'static str],
+    seed: Option<u64>,
+) {
     if let Some(kernel) = Kernel::of_mut(world) {
-        kernel.rules = rules;
+        kernel.rules = optional_protocol_rules;
         kernel.director = seed.map(|_| Box::new(Director { seed, ..Director::default() }));
     }
 }
@@ -144,7 +148,9 @@ impl Director {
     /// Lists the lines that have begun, but have done nothing so far.
     pub fn idle_lines(&self) -> impl Iterator<Item = (usize, Miss)> {
         let armed = self.rules.iter().filter(|rule| rule.applied.is_none());
-        armed.map(|rule| (rule.cue.line, Miss::NoMessage)).chain(self.misses.iter().cloned())
+        armed
+            .map(|rule| (rule.script_line.line, Miss::NoMessage))
+            .chain(self.misses.iter().cloned())
     }
 
     /// Returns whether the rule with this fault ID is holding back a message.
@@ -181,7 +187,7 @@ impl Director {
 
 /// A director together with the kernel and the trace that it acts on, for one `Kernel::direct`
 /// call.
-pub(super) struct Direction<'a> {
+pub(super) struct DirectedRun<'a> {
     director: &'a mut Director,
     kernel: &'a mut Kernel,
     sink: &'a mut TraceSink,
@@ -194,32 +200,32 @@ impl Kernel {
     pub(super) fn direct<T>(
         &mut self,
         sink: &mut TraceSink,
-        work: impl FnOnce(&mut Direction<'_>) -> T,
+        work: impl FnOnce(&mut DirectedRun<'_>) -> T,
     ) -> T {
         // Move the director out of the kernel, so that both can be borrowed mutably.
         let mut director = self.director.take().unwrap_or_default();
-        let mut direction = Direction { director: &mut director, kernel: self, sink };
-        let result = work(&mut direction);
-        direction.release_healed();
-        direction.take_new_events();
+        let mut run = DirectedRun { director: &mut director, kernel: self, sink };
+        let result = work(&mut run);
+        run.release_healed();
+        run.take_new_events();
         self.director = Some(director);
         result
     }
 }
 
-impl Direction<'_> {
+impl DirectedRun<'_> {
     /// Stops the clock and accepts a line. The script's lines all arrive at time zero, and are
     /// queued. A later line is a manual command: it runs at once, and cancels the rest of the
     /// script.
-    pub fn receive(&mut self, cue: ScriptLine) {
+    pub fn receive(&mut self, script_line: ScriptLine) {
         self.stop_clock();
         if self.kernel.now == Instant::ZERO {
             self.silence_clients();
-            return self.director.cues.push_back(cue);
+            return self.director.cues.push_back(script_line);
         }
         self.director.cues.clear();
         self.director.is_manual = true;
-        self.begin(cue);
+        self.begin(script_line);
     }
 
     /// Takes one step: processes an event, begins the next action or ends a `wait`. Returns `false`
@@ -256,24 +262,25 @@ impl Direction<'_> {
     /// Begins the next action together with its rules.
     fn next_line(&mut self) {
         self.end_rules();
-        let Some(cue) = self.director.cues.pop_front() else { return self.finish() };
-        let line = cue.line;
-        self.begin(cue);
-        while let Some(cue) =
-            self.director.cues.pop_front_if(|next| next.sentence.is_rule() || next.line == line)
-        {
-            self.begin(cue);
+        let Some(script_line) = self.director.cues.pop_front() else { return self.finish() };
+        let line = script_line.line;
+        self.begin(script_line);
+
+        let belongs_to_action =
+            |next: &mut ScriptLine| next.sentence.is_rule() || next.line == line;
+        while let Some(script_line) = self.director.cues.pop_front_if(belongs_to_action) {
+            self.begin(script_line);
         }
     }
 
     /// Performs a line, and records that it began and whether it did nothing. `settle` is not
     /// listed as begun, since it only ends the rules before it.
-    fn begin(&mut self, cue: ScriptLine) {
-        if cue.sentence != Sentence::Settle {
-            self.director.begun.push((cue.clone(), self.kernel.next_record()));
+    fn begin(&mut self, script_line: ScriptLine) {
+        if script_line.sentence != Sentence::Settle {
+            self.director.begun.push((script_line.clone(), self.kernel.next_record()));
         }
-        let line = cue.line;
-        if let Err(miss) = self.perform(cue) {
+        let line = script_line.line;
+        if let Err(miss) = self.perform(script_line) {
             self.director.misses.push((line, miss));
         }
     }

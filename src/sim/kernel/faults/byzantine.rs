@@ -235,14 +235,14 @@ impl Kernel {
         {
             return None;
         }
-        let mut route = Route { to, equivocation: senders_second.map(|second| second.applied) };
-        if let Some(second) = receivers_second {
-            let is_to_second = if collude { is_from_second } else { second.is_seen_by(sender) };
-            if is_to_second {
-                route.to = second.internal_address;
+        let receiver = match receivers_second {
+            Some(second) => {
+                let is_to_second = if collude { is_from_second } else { second.is_seen_by(sender) };
+                if is_to_second { second.internal_address } else { to }
             }
-        }
-        Some(route)
+            None => to,
+        };
+        Some(Route { to: receiver, equivocation: senders_second.map(|second| second.applied) })
     }
 
     /// Applies a node's Byzantine faults to an outgoing message. Returns the fault event that

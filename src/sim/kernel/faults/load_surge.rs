@@ -89,6 +89,7 @@ impl Kernel {
 /// Returns the key that seeds the random values of a load surge's extra requests. Each combination
 /// of surge (`fault`) and client (`who`) has its own key.
 fn surge_identity(fault: FaultId, who: Address) -> Identity {
-    // The high 32 bits set these keys apart from those that are derived from a bare fault ID.
-    Identity(mix(2 << 32 | u64::from(fault.0))).child(who.index() as u64)
+    /// Sets these keys apart from those that are derived from a bare fault ID.
+    const SURGE_IDENTITIES: u64 = 2 << 32;
+    Identity(mix(SURGE_IDENTITIES | u64::from(fault.0))).child(who.index() as u64)
 }

@@ -147,8 +147,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         let instance = &self.instances[at.instance];
         let Some(overridden) = instance.overridden_protocol.as_deref() else { return false };
         // Handle the event on a copy, once with and once without the overrides, and compare the
-        // effects and the status. A message is compared in full (`Ok`), and any other effect only
-        // by its variant (`Err`, which is not a failure here).
+        // effects and the status.
         let try_step = |protocol: &P| {
             let mut state = instance.state.clone();
             let mut outbox = self.outbox.fork();
@@ -156,8 +155,10 @@ impl<P: Protocol> Program for ProtocolHost<P> {
             let event = take_event(&mut outbox, host_event).ok()?;
             protocol.step(&mut state, event, &mut outbox);
             let effects = outbox.effects.iter().map(|effect| match effect {
-                HostEffect::Send { to, handle } => Ok((*to, outbox.messages[handle.0].clone())),
-                other => Err(std::mem::discriminant(other)),
+                HostEffect::Send { to, handle } => {
+                    ComparedEffect::Send(*to, outbox.messages[handle.0].clone())
+                }
+                other => ComparedEffect::Other(std::mem::discriminant(other)),
             });
             Some((effects.collect::<Vec<_>>(), protocol.glance(&state)))
         };
@@ -378,6 +379,15 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     fn utilisation(&self, instance: usize) -> Option<Utilisation> {
         self.protocol.pressure(self.state(instance))
     }
+}
+
+/// As much of an effect as `depends_on_overrides` compares.
+#[derive(PartialEq)]
+enum ComparedEffect<M> {
+    /// A message is compared in full, with its recipient.
+    Send(Address, M),
+    /// Any other effect is compared only by its variant.
+    Other(std::mem::Discriminant<HostEffect>),
 }
 
 fn switch_values(switches: Vec<(&'static str, &mut bool)>) -> Vec<(&'static str, bool)> {
