@@ -170,8 +170,8 @@ impl FaultSpec {
         self.targets().main
     }
 
-    /// Maps each target of the fault through `resolve`. A target for which it returns `None` is
-    /// left unchanged.
+    /// Returns the fault with each target replaced by the result of `resolve`, for example "the
+    /// leader" by n2. A target for which `resolve` returns `None` is left unchanged.
     #[must_use]
     pub fn aimed(mut self, resolve: impl Fn(&Target) -> Option<Target>) -> FaultSpec {
         let TargetsMut { main, second } = self.targets_mut();
@@ -194,16 +194,19 @@ impl FaultSpec {
     /// Returns whether the fault selects its nodes by role (such as the leader or its followers),
     /// so that it needs a leader.
     pub fn wants_leader(&self) -> bool {
-        self.aims(|target| {
-            matches!(target, Target::Leader | Target::NextLeader | Target::Chosen(_))
-        })
+        self.all_targets()
+            .any(|target| matches!(target, Target::Leader | Target::NextLeader | Target::Chosen(_)))
     }
 
     /// Returns whether the predicate holds for any target of the fault, including the receiver of a
     /// faulty link and the peers that a Byzantine node deceives.
     pub fn aims(&self, predicate: impl Fn(&Target) -> bool) -> bool {
+        self.all_targets().any(predicate)
+    }
+
+    fn all_targets(&self) -> impl Iterator<Item = &Target> {
         let Targets { main, second } = self.targets();
-        [main, second].into_iter().flatten().any(predicate)
+        [main, second].into_iter().flatten()
     }
 }
 
@@ -211,8 +214,8 @@ impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Inflections { s, its, clock } = Inflections::of(self);
         match self {
-            // A fault from a script is described by its line of the script.
-            _ if let Some(sentence) = self.script_step() => sentence.fmt(f),
+            // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
+            _ if let Some(script_line) = self.script_step() => script_line.fmt(f),
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
             FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
                 write!(f, "wipe the disk of {node}")

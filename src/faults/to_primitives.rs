@@ -95,8 +95,8 @@ pub(super) fn plan_at(start: StartCondition, primitives: Vec<FaultPrimitive>) ->
 /// Plans a fault on one direction of a link. If either end is `Target::NextLeader`, the fault waits
 /// until a node becomes leader. Otherwise it starts immediately.
 pub(super) fn plan_on_link(from: &Target, to: &Target, impairment: LinkImpairment) -> Plan {
-    // `OnLeader` sorts after `NOW`, so `max` picks it if either end must wait.
-    let start = start_condition(from).max(start_condition(to));
+    let awaits_leader = *from == Target::NextLeader || *to == Target::NextLeader;
+    let start = if awaits_leader { StartCondition::OnLeader } else { StartCondition::NOW };
     let impair =
         FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
     plan_at(start, vec![impair])

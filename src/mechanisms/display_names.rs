@@ -49,57 +49,72 @@ pub(crate) fn setting_title(switch: &str) -> String {
     title.replace('_', " ")
 }
 
-/// The switches that control no fault-tolerance mechanism, each with its display name and effect.
-const OPTIONS: [(&str, &str, &str); 8] = [
-    (
-        "acks",
-        "decision acks",
-        "Participants acknowledge the decision, so that the coordinator can discard its record.",
-    ),
-    (
-        "cooperative",
-        "cooperative termination",
-        "A participant in doubt also asks its peers. That does not help if all are in doubt.",
-    ),
-    (
-        "counter",
-        "counter",
-        "A node stops spreading a rumour after k useless sends, and not with probability 1/k.",
-    ),
-    (
-        "feedback",
-        "feedback",
-        "Recipients say whether they knew a rumour. Otherwise every send counts as useless.",
-    ),
-    (
-        "heuristic",
-        "heuristic decisions",
-        "A participant in doubt gives up waiting, and commits alone. That can violate atomicity.",
-    ),
-    (
-        "lease_reads",
-        "lease reads",
-        "The primary serves reads alone while it has its lease, without asking a majority.",
-    ),
-    (
-        "round_robin",
-        "round-robin probing",
-        "A member probes its peers in turn, instead of choosing one at random.",
-    ),
-    (
-        "rumours",
-        "rumour mongering",
-        "A node spreads a new update to random peers, and stops after a while.",
-    ),
+/// A switch that controls no fault-tolerance mechanism.
+struct ProtocolOption {
+    switch: &'static str,
+    title: &'static str,
+    effect: &'static str,
+}
+
+static OPTIONS: [ProtocolOption; 8] = [
+    ProtocolOption {
+        switch: "acks",
+        title: "decision acks",
+        effect: "Participants acknowledge the decision, so that the coordinator can discard its \
+                 record.",
+    },
+    ProtocolOption {
+        switch: "cooperative",
+        title: "cooperative termination",
+        effect: "A participant in doubt also asks its peers. That does not help if all are in \
+                 doubt.",
+    },
+    ProtocolOption {
+        switch: "counter",
+        title: "counter",
+        effect: "A node stops spreading a rumour after k useless sends, and not with \
+                 probability 1/k.",
+    },
+    ProtocolOption {
+        switch: "feedback",
+        title: "feedback",
+        effect: "Recipients say whether they knew a rumour. Otherwise every send counts as \
+                 useless.",
+    },
+    ProtocolOption {
+        switch: "heuristic",
+        title: "heuristic decisions",
+        effect: "A participant in doubt gives up waiting, and commits alone. That can violate \
+                 atomicity.",
+    },
+    ProtocolOption {
+        switch: "lease_reads",
+        title: "lease reads",
+        effect: "The primary serves reads alone while it has its lease, without asking a majority.",
+    },
+    ProtocolOption {
+        switch: "round_robin",
+        title: "round-robin probing",
+        effect: "A member probes its peers in turn, instead of choosing one at random.",
+    },
+    ProtocolOption {
+        switch: "rumours",
+        title: "rumour mongering",
+        effect: "A node spreads a new update to random peers, and stops after a while.",
+    },
 ];
 
+fn find_option(switch: &str) -> Option<&'static ProtocolOption> {
+    OPTIONS.iter().find(|option| option.switch == switch)
+}
+
 fn option_title(switch: &str) -> &str {
-    OPTIONS.iter().find(|(id, ..)| *id == switch).map_or(switch, |(_, title, _)| title)
+    find_option(switch).map_or(switch, |option| option.title)
 }
 
 /// Describes the effect of a switch in `OPTIONS`. Returns `None` for any other switch.
 pub(crate) fn option_effect(switch: &str) -> Option<&'static str> {
-    OPTIONS.iter().find(|(id, ..)| *id == switch).map(|(.., effect)| *effect)
+    find_option(switch).map(|option| option.effect)
 }
 
 /// Resolves the display name of an on/off setting to its identifier: `fsync_before_acknowledging`

@@ -191,22 +191,15 @@ impl LoadBalancer {
         if preferred.is_empty() && avoided.is_empty() {
             return Err(CallFailure::NoInstance);
         }
-        // Remove the instances that the breaker refuses before the random draw. Otherwise each
-        // would pass its whole share of the draws to the next in the list, as it does in recordings
-        // up to release 0.7.0.
+        // Remove the instances that the breaker refuses before the random draw. Otherwise, a draw
+        // of a refused instance would go to the next in the list, which would be chosen twice as
+        // often as the others. Recordings up to release 0.7.0 have that bias.
         if !breaker.has_rules_of_0_7 {
             preferred
                 .retain(|instance| breaker.decision(*instance, now) != BreakerDecision::Refuses);
         }
 
-        // Put the policy's choice first: a random instance, or the one with the fewest outstanding
-        // requests. The sort is stable, so ties stay in round-robin order.
-        if self.policy == Balancer::Random && preferred.len() > 1 {
-            let chosen = draw(preferred.len() as u64) as usize;
-            preferred.rotate_left(chosen);
-        } else {
-            preferred.sort_by_key(|instance| self.outstanding.get(instance).copied().unwrap_or(0));
-        }
+        self.put_best_first(&mut preferred, draw);
 
         for instance in preferred.into_iter().chain(avoided) {
             let Some(permit) = breaker.admit(instance, now) else { continue };
@@ -217,6 +210,17 @@ impl LoadBalancer {
             return Ok(permit);
         }
         Err(CallFailure::BreakerOpen)
+    }
+
+    /// Puts the policy's choice first: a random instance, or the one with the fewest outstanding
+    /// requests. The sort is stable, so ties stay in round-robin order.
+    fn put_best_first(&self, instances: &mut [Address], draw: impl FnOnce(u64) -> u64) {
+        if self.policy == Balancer::Random && instances.len() > 1 {
+            let chosen = draw(instances.len() as u64) as usize;
+            instances.rotate_left(chosen);
+        } else {
+            instances.sort_by_key(|instance| self.outstanding.get(instance).copied().unwrap_or(0));
+        }
     }
 
     /// Tries the instances in turn for one round. An instance that is refused uses up its turn too.

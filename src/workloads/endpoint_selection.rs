@@ -132,6 +132,7 @@ impl Rotation {
     /// Applies a monitor's health report.
     pub fn hear(&mut self, health_message: HealthMessage, now: Instant) {
         match health_message {
+            // The node is unhealthy for the next `ttl`, unless the report is renewed.
             HealthMessage::Ill(node @ Address::Node(number), ttl) if number <= self.node_count => {
                 self.unhealthy.insert(node, now + ttl);
             }

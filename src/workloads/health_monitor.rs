@@ -9,7 +9,8 @@
 //! pings.
 //!
 //! In each interval (`ClientTimer::Next`), the monitor probes all nodes. After enough consecutive
-//! failures, it sends `HealthMessage::Ill` to the clients, which may then avoid that node.
+//! failures, it reports the node as unhealthy (`HealthMessage::Ill`) to the clients, which may then
+//! avoid it. Enough successes make the node healthy again (`HealthMessage::Well`).
 
 use serde::{Deserialize, Serialize};
 
@@ -136,6 +137,40 @@ enum ExpectedResponse {
 struct PendingProbe {
     serial: u32,
     expected: ExpectedResponse,
+}
+
+/// What a response means for the probe that was waiting for it.
+enum ProbeProgress {
+    Passed,
+    Failed,
+    /// A synthetic probe has written this value, and must now read it back.
+    Written(u64),
+}
+
+impl ProbeProgress {
+    /// Judges the response of a key-value store.
+    fn of_store(expected: ExpectedResponse, outcome: Outcome) -> ProbeProgress {
+        // A redirect passes every probe, because a healthy node that is not the leader sends one.
+        if matches!(outcome, Outcome::Redirect(_)) {
+            return ProbeProgress::Passed;
+        }
+        match expected {
+            ExpectedResponse::Any => ProbeProgress::Passed,
+            ExpectedResponse::WriteAck(value) if outcome == Outcome::Written => {
+                ProbeProgress::Written(value)
+            }
+            ExpectedResponse::ReadBack(value) if outcome == Outcome::Read(Some(value)) => {
+                ProbeProgress::Passed
+            }
+            _ => ProbeProgress::Failed,
+        }
+    }
+
+    /// Judges the response of a service. It stores no value to read back, so any response other
+    /// than an error passes.
+    fn of_service(outcome: Outcome) -> ProbeProgress {
+        if outcome.failure().is_some() { ProbeProgress::Failed } else { ProbeProgress::Passed }
+    }
 }
 
 /// A monitor's state for one node.
@@ -303,22 +338,20 @@ impl Monitor {
         let Some(op) = self.probe_op(index, probe.expected) else { return };
         out.note(ClientReport::Returned { call, op, outcome });
 
-        // A service stores no value to read back, so any response other than an error passes. In
-        // recordings up to release 0.7.0, a service was probed like a key-value store.
-        if self.probes_services && !out.has_rules_of_0_7 {
-            return self.finish_probe(index, outcome.failure().is_none(), out);
-        }
-        let has_passed = match (probe.expected, outcome) {
-            // A deep check accepts any response. A redirect passes every probe, because a healthy
-            // node that is not the leader responds with one.
-            (ExpectedResponse::Any, _) | (_, Outcome::Redirect(_)) => true,
-            // A synthetic probe's write has succeeded, so go on to its read.
-            (ExpectedResponse::WriteAck(value), Outcome::Written) => {
+        // Up to release 0.7.0, a service was probed like a store. Old recordings depend on that.
+        let replays_old_recording = out.has_rules_of_0_7;
+        let progress = if self.probes_services && !replays_old_recording {
+            ProbeProgress::of_service(outcome)
+        } else {
+            ProbeProgress::of_store(probe.expected, outcome)
+        };
+        let has_passed = match progress {
+            ProbeProgress::Passed => true,
+            ProbeProgress::Failed => false,
+            ProbeProgress::Written(value) => {
                 out.disarm(ClientTimer::Probe { serial: probe.serial });
                 return self.read_back(index, value, out);
             }
-            (ExpectedResponse::ReadBack(written), Outcome::Read(read)) => read == Some(written),
-            _ => false,
         };
         self.finish_probe(index, has_passed, out);
     }
@@ -419,11 +452,9 @@ const fn node_address(index: usize) -> Address {
 
 impl Client for Monitor {
     fn boot(&mut self, out: &mut ClientOutbox) {
-        // Record in the trace how this monitor probes, and its maximum detection time.
-        out.note(ClientReport::Watches {
-            probe: self.spec.probe.word(),
-            within: self.spec.within(),
-        });
+        // Announce the monitor in the trace.
+        let detection_time = self.spec.within();
+        out.note(ClientReport::Watches { probe: self.spec.probe.word(), within: detection_time });
         // Start at a random offset in the first interval, so that monitors are not synchronised.
         out.arm(ClientTimer::Next, Span::ZERO..=self.spec.every);
     }

@@ -60,8 +60,8 @@ impl RegisterClient {
     ) {
         let Some(request) = self.open.get(&call.serial) else { return };
         // The request's permit covers this result only if it is for the same transmission and the
-        // same circuit. Any other result is late, and the breaker ignores it except in old
-        // recordings.
+        // same circuit. Any other result is late, such as a response that arrives after a retry was
+        // sent. The breaker ignores late results, except when it replays a 0.7.0 recording.
         let circuit = self.breaker.circuit(node);
         let is_awaited = request.transmission == call.attempt
             && request.permit.is_some_and(|permit| self.breaker.circuit(permit.node) == circuit);

@@ -6,9 +6,15 @@
 //! many are open still uses up its random values and its serial number.
 //!
 //! A request is *open* until it completes or is abandoned. It makes one *attempt*, plus one for
-//! each retry. An attempt may follow redirects, and every send is a *transmission*, whose number is
-//! in `CallId::attempt`. `ClientTimer::Patience` is an attempt's timeout, and
-//! `ClientTimer::Deadline` that of the whole request.
+//! each retry. An attempt may follow redirects, so it can send the request more than once:
+//!
+//! ```text
+//! attempt 1    transmission 1 to n2, which redirects to n1
+//!              transmission 2 to n1, which times out
+//! attempt 2    transmission 3 to n3, which responds
+//! ```
+//!
+//! Despite its name, `CallId::attempt` holds the number of the transmission.
 //!
 //! A request passes through `start_request`, `open_request` and `send_attempt`. It completes in
 //! `on_result`. Otherwise `attempt_failed` schedules a retry or gives up.
@@ -267,7 +273,7 @@ impl RegisterClient {
             out.call(to, call, op);
         }
         if self.has_attempt_timeout {
-            out.arm(ClientTimer::Patience { serial }, self.timeout..=self.timeout);
+            out.arm(attempt_timeout(serial), self.timeout..=self.timeout);
         }
     }
 
@@ -383,7 +389,7 @@ impl RegisterClient {
             Ok(delay) => {
                 request.attempts_started += 1;
                 request.redirects = 0;
-                out.disarm(ClientTimer::Patience { serial });
+                out.disarm(attempt_timeout(serial));
                 out.arm(ClientTimer::Retry { serial }, delay);
             }
             Err(NoMore::Budget) => {
@@ -424,12 +430,17 @@ impl RegisterClient {
 
     fn close(&mut self, serial: u32, out: &mut ClientOutbox) -> Option<OpenRequest> {
         self.return_permit(serial, Ending::Abandoned, out);
-        out.disarm(ClientTimer::Patience { serial });
+        out.disarm(attempt_timeout(serial));
         out.disarm(ClientTimer::Retry { serial });
         out.disarm(ClientTimer::Deadline { serial });
         self.responses.remove(&serial);
         self.open.remove(&serial)
     }
+}
+
+/// Returns the timer that limits the current attempt of a request.
+const fn attempt_timeout(serial: u32) -> ClientTimer {
+    ClientTimer::Patience { serial }
 }
 
 /// Returns the range for the time until the next request: 0.5 to 1.5 times the mean.
@@ -457,6 +468,7 @@ impl Client for RegisterClient {
                     self.begin_extra_request(out);
                 }
             }
+            // An attempt has timed out.
             ClientEvent::Timeout(ClientTimer::Patience { serial }) => {
                 self.report_timeout(serial, out);
                 self.attempt_failed(serial, out);
