@@ -273,7 +273,7 @@ fn facts_for_oracles(scenario: &Scenario) -> ScenarioFacts {
 impl Scenario {
     /// Returns whether nodes serve requests instantly, so that they cannot be overloaded.
     pub(crate) fn has_unlimited_capacity(&self) -> bool {
-        self.service.is_none() && self.services().is_none()
+        self.service.is_none() && !self.is_service_graph()
     }
 
     /// Returns the latency SLO, if the scenario is checked against one.

@@ -16,6 +16,7 @@ pub(crate) mod file_with_what_ifs;
 pub(crate) mod former_rules;
 pub(crate) mod headless_run;
 pub(crate) mod ineffective_settings;
+pub(crate) mod mitigations;
 pub mod overrides;
 pub mod resolve_service_graph;
 pub(crate) mod revisions;
@@ -478,6 +479,12 @@ impl Scenario {
         Characteristics::of(&self.protocol, self.nodes)
     }
 
+    /// Returns whether the scenario is a graph of services that call each other, and not a cluster
+    /// that runs a protocol.
+    pub(crate) const fn is_service_graph(&self) -> bool {
+        matches!(self.protocol, ProtocolSpec::Mesh(_))
+    }
+
     /// Returns the layout of the services, if the scenario is a service graph.
     pub(crate) fn service_graph(&self) -> Option<ServiceGraph> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return None };
@@ -491,7 +498,7 @@ impl Scenario {
 
     /// Creates an empty log of the failures that clients suffer in a run of this scenario.
     pub(crate) fn harm_log(&self) -> HarmLog {
-        HarmLog::new(self.bounds.on_time, self.services().is_some())
+        HarmLog::new(self.bounds.on_time, self.is_service_graph())
     }
 
     /// Returns the nodes that serve a write (if `writes` is set) or a read, and how many of them

@@ -182,7 +182,7 @@ fn apply_one(scenario: &Scenario, setting: &str) -> Result<Scenario, Wording> {
 /// in `needs`) instead of a field.
 fn explicit_paths(scenario: &Scenario, path: &str) -> Vec<String> {
     match path.split_once('.') {
-        Some((service, dependency)) if scenario.services().is_some() => {
+        Some((service, dependency)) if scenario.is_service_graph() => {
             vec![format!("faults.{path}"), format!("{service}.needs.{dependency}")]
         }
         _ => Vec::new(),
@@ -280,10 +280,12 @@ impl<'a> Edit<'a> {
             } else {
                 tokenized.enter(at, name)
             };
-            // A search for `service_time` also finds the legacy field, which must not be set. A
-            // field's name is two tokens before its value.
+
+            // A search for `service_time` also finds the legacy field, which must not be set.
+            let is_legacy_field =
+                |value| is_service_time && field_name(tokenized, value) != SERVICE_TIME;
             if let Ok(value) = found
-                && (!is_service_time || tokenized.token_text(value - 2) == SERVICE_TIME)
+                && !is_legacy_field(value)
             {
                 at = value;
                 continue;
@@ -292,9 +294,10 @@ impl<'a> Edit<'a> {
             if let Some(OmittedField { name, offset }) = tokenized.omitted_field(at, name) {
                 return Ok(Edit { range: offset..offset, new_field: Some(name), nested_fields });
             }
-            // Fail if the name is unknown. Otherwise it matched only a legacy field.
-            found?;
-            break;
+            match found {
+                Err(unknown_name) => return Err(unknown_name),
+                Ok(_legacy_field) => break,
+            }
         }
         Ok(Edit { range: tokenized.range(at), new_field: None, nested_fields })
     }
@@ -310,6 +313,12 @@ impl<'a> Edit<'a> {
         }
         [&ron[..self.range.start], &replacement, &ron[self.range.end..]].concat()
     }
+}
+
+/// Returns the name of the field whose value starts at the token `value`.
+fn field_name<'a>(tokenized: &'a TokenizedScenario<'_>, value: usize) -> &'a str {
+    // The name and its colon are the two tokens before the value.
+    tokenized.token_text(value - 2)
 }
 
 /// Returns whether `name` is either name for the service time of the value at token `at`. A service

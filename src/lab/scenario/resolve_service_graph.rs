@@ -1,18 +1,16 @@
-//! Scenario support for service graphs: instance names, fault targets, validation, mitigations and
-//! clients.
+//! Scenario support for service graphs: instance names, fault targets, validation and clients.
 //!
 //! A service graph (`Mesh`) is a list of named `parts`. A part is either a service, whose instances
 //! are nodes, or a *traffic source*: a group of external users with a request rate (`calls`), which
-//! runs as one client. A part's `needs` are its dependencies.
-//!
-//! `is_outside` is true for a traffic source. Of a dependency's fields, `tries` is `attempts` in a
-//! file, and `wait` is the delay before a retry. A part's `check` is its health check, `keeps` its
-//! cache, and `asks` its mix of request types.
+//! runs as one client. `is_outside` is true for a traffic source. A part's `needs` are its
+//! dependencies.
 
 use std::cell::OnceCell;
 use std::ops::Range;
 
 use super::Scenario;
+#[cfg(feature = "terminal")]
+pub(crate) use super::mitigations::candidates as candidate_mitigations;
 use super::validate::Checked;
 use crate::english;
 use crate::faults::{FaultSpec, Target};
@@ -21,12 +19,10 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lab::parse::{Problem, Report, source_map};
-use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::config_value_types::PerTime;
 use crate::protocols::mesh::{
-    InvalidGraph, Kind, MeshSpec, NeedSpec, PartSpec, PathSegment, ResolvedService, ServiceGraph,
-    Stale,
+    InvalidGraph, Kind, MeshSpec, NeedSpec, PathSegment, ResolvedService, ServiceGraph,
 };
 use crate::sim::{Address, Op, Span};
 use crate::workloads::{CalledService, Users};
@@ -312,134 +308,6 @@ pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
     Err(problem)
 }
 
-/// Default number of workers per service.
-const DEFAULT_WORKERS: u32 = 200;
-/// The queue capacity that is suggested in place of a larger one.
-pub(super) const SHORT_QUEUE: u32 = 20;
-
-/// Lists setting overrides that often mitigate an outage, by raising a limit (such as a pool size)
-/// or by reducing amplification (such as retries). One entry may change several settings.
-pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
-    let mut mitigations = Vec::new();
-    let mut disabled_retries = Vec::new();
-    for (name, part) in spec.parts.iter() {
-        let is_service = part.calls.is_none();
-        for (callee, dependency) in part.needs.iter() {
-            // Double a connection pool that the scenario has made smaller than the default.
-            if is_service && dependency.pool < NeedSpec::default().pool {
-                mitigations.push(format!("{name}.{callee}.pool = {}", dependency.pool * 2));
-            }
-            if dependency.tries > 1 {
-                disabled_retries.push(format!("{name}.{callee}.attempts = 1"));
-            }
-        }
-        mitigations.extend(amplification_fixes(spec, name, part));
-        // For a service with few workers, try twice as many, and separately a short queue.
-        if part.workers < DEFAULT_WORKERS {
-            mitigations.push(format!("{name}.workers = {}", part.workers * 2));
-            if part.queue > SHORT_QUEUE {
-                mitigations.push(format!("{name}.queue = {SHORT_QUEUE}"));
-            }
-        }
-        if let Some(cache) = &part.keeps {
-            let other_policy = if cache.stale == Stale::Serve { "Refuse" } else { "Serve" };
-            mitigations.push(format!("{name}.cache.stale = {other_policy}"));
-        }
-    }
-
-    // Leave out the last dependency, so that one layer of the service graph still retries.
-    disabled_retries.pop();
-    if !disabled_retries.is_empty() {
-        mitigations.push(disabled_retries.join(", "));
-    }
-    mitigations
-}
-
-/// Lists overrides that turn off or reduce the service's risky settings: those known to amplify a
-/// small fault into an outage.
-fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
-    let mut fixes = Vec::new();
-    let probe_settings = shallow_probe_settings(name, part);
-    if !probe_settings.is_empty() {
-        fixes.push(probe_settings.join(", "));
-    }
-    // A health check that sends a real request fails at every instance if a dependency fails.
-    if part.check.sends_request() && !part.needs.0.is_empty() {
-        fixes.push(format!("{name}.health_check.sends_request = false"));
-    }
-    // A liveness probe that begins before startup has finished can restart a healthy instance.
-    if part.liveness.as_ref().is_some_and(|probe| probe.initial_delay < part.startup) {
-        fixes.push(format!("{name}.liveness.initial_delay = {}", part.startup));
-    }
-    // An instance that fails quickly has the fewest open requests, so it attracts more.
-    if part.balancer == Balancer::LeastRequest {
-        fixes.push(format!("{name}.balancer = RoundRobin"));
-    }
-    // A message is delivered again if processing it outlasts the visibility timeout.
-    if let Some(queue) = &part.message_queue {
-        let longer = Span(queue.visibility_timeout.0 * 4);
-        fixes.push(format!("{name}.message_queue.visibility_timeout = {longer}"));
-    }
-    for (callee_name, dependency) in part.needs.iter() {
-        if let Some(callee) = spec.parts.get(callee_name) {
-            let path = format!("{name}.{callee_name}");
-            fixes.extend(dependency_fixes(&path, part, dependency, callee));
-        }
-    }
-    fixes
-}
-
-/// Lists the overrides that make a service's health check and liveness probe independent of its
-/// dependencies and its workers.
-fn shallow_probe_settings(name: &str, part: &PartSpec) -> Vec<String> {
-    let mut settings = Vec::new();
-    if !part.check.dependencies().is_empty() {
-        settings.push(format!("{name}.health_check.depends_on = []"));
-    }
-    if part.check.uses_worker {
-        settings.push(format!("{name}.health_check.uses_worker = false"));
-    }
-    if let Some(probe) = &part.liveness {
-        if !probe.depends_on.is_empty() {
-            settings.push(format!("{name}.liveness.depends_on = []"));
-        }
-        if probe.uses_worker {
-            settings.push(format!("{name}.liveness.uses_worker = false"));
-        }
-    }
-    settings
-}
-
-/// Like `amplification_fixes`, for the dependency at `path`, such as `api.db`.
-fn dependency_fixes(
-    path: &str,
-    caller: &PartSpec,
-    dependency: &NeedSpec,
-    callee: &PartSpec,
-) -> Vec<String> {
-    let is_traffic_source = caller.calls.is_some();
-    let mut fixes = Vec::new();
-    if dependency.hold_connection {
-        fixes.push(format!("{path}.hold_connection = false"));
-    }
-    if let Some(max_connections) = callee.max_connections {
-        // With this pool size, all of the caller's instances together use at most half of the
-        // connections. The rest is left for other callers.
-        let pool = (max_connections / 2 / u32::from(caller.max_instances())).max(1);
-        if !is_traffic_source && pool < dependency.pool {
-            fixes.push(format!("{path}.pool = {pool}"));
-        }
-    }
-    // In a queue of over ten requests per worker, a request can outlast its user. A deadline that
-    // covers all attempts lets the service drop such a request.
-    let has_long_queue = callee.queue / 10 > callee.workers;
-    if is_traffic_source && has_long_queue && dependency.deadline.is_none() {
-        let all_attempts = Span(dependency.timeout.0 * u64::from(dependency.tries));
-        fixes.push(format!("{path}.deadline = {all_attempts}"));
-    }
-    fixes
-}
-
 /// Creates one client for each traffic source.
 pub(crate) fn users(graph: &ServiceGraph) -> Vec<Users> {
     let sources = graph.parts.iter().filter(|part| part.is_outside());
@@ -456,7 +324,8 @@ fn client(graph: &ServiceGraph, source: &ResolvedService) -> Users {
     }
 
     let mut request_mix = Vec::new();
-    for (name, share) in source.spec.asks.iter() {
+    let shares_by_type = &source.spec.asks;
+    for (name, share) in shares_by_type.iter() {
         if let Some(index) = graph.kinds.iter().position(|kind| kind == name) {
             // Named request types are numbered from 1. Each share is in parts per million.
             request_mix.push((Kind(index as u8 + 1).op(), share.as_ppm()));
@@ -489,10 +358,12 @@ pub(super) fn client_deadline(spec: &MeshSpec) -> Span {
 
 /// Returns an upper bound on how long a call to one dependency takes, including retries.
 fn longest_wait(dependency: &NeedSpec) -> Span {
-    let timeouts = dependency.timeout.0.saturating_mul(u64::from(dependency.tries));
-    // The retry delay at most doubles each time, so the delays add up to less than `wait *
-    // 2^tries`. The exponent is capped to keep the shift in range.
-    let backoff = dependency.wait.0.saturating_mul(1 << dependency.tries.min(16));
+    let attempts = dependency.tries;
+    let first_retry_delay = dependency.wait;
+    let timeouts = dependency.timeout.0.saturating_mul(u64::from(attempts));
+    // The delay at most doubles with each retry, so the delays add up to less than 2^attempts times
+    // the first. The exponent is capped to keep the shift in range.
+    let backoff = first_retry_delay.0.saturating_mul(1 << attempts.min(16));
     let total = Span(timeouts + backoff);
     dependency.deadline.map_or(total, |deadline| deadline.min(total))
 }

@@ -232,7 +232,7 @@ fn validate_queue(scenario: &Scenario, name: &str, objectives: &Objectives) -> C
 /// Checks the fields that apply only to a register workload.
 fn validate_register_fields(scenario: &Scenario, objectives: &Objectives) -> Checked {
     let Objectives { goodput, within, window, requests, .. } = objectives;
-    let is_service_graph = scenario.services().is_some();
+    let is_service_graph = scenario.is_service_graph();
     for (field, is_set) in [
         ("goodput", goodput.is_some()),
         ("within", within.is_some()),

@@ -11,7 +11,7 @@
 use itertools::Itertools;
 
 use super::Scenario;
-use super::resolve_service_graph::SHORT_QUEUE;
+use super::mitigations::SHORT_QUEUE;
 use crate::mechanisms::circuit_breaker::{BreakerSpec, Scope};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::{Kind, NeedSpec, ResolvedService, ServiceGraph};

@@ -113,7 +113,7 @@ impl<'a> Toggle<'a> {
             Wording::new(format!("`{switch}` needs {requirement}"), expected)
         };
 
-        if probe_of(switch) == Some(Probe::Deep) && scenario.services().is_some() {
+        if probe_of(switch) == Some(Probe::Deep) && scenario.is_service_graph() {
             let expected = "`monitors=[(probe: Ping)]` as well or, to take an instance out of \
                             rotation, `SERVICE.health_check.sends_request=true` instead";
             needs("a monitor, which only reports", expected)

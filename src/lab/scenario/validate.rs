@@ -376,7 +376,7 @@ pub(crate) fn check_fault_spec(planned: &PlannedFault, scenario: &Scenario) -> C
 
     let needs_service_graph =
         matches!(planned.fault.inner(), FaultSpec::Kill { .. } | FaultSpec::Errors { .. });
-    if needs_service_graph && scenario.services().is_none() {
+    if needs_service_graph && !scenario.is_service_graph() {
         let message = "this fault applies only to a service graph (`Mesh`)";
         let expected = "`CrashStop`, `CrashRecovery` or `Gray`";
         return Err(Problem::at(&[Field("fault")], message, expected));

@@ -52,7 +52,9 @@ impl Session {
     /// request, with the timer of that work.
     pub(crate) fn next_work(&self, scene: &WorldSnapshot) -> Option<(Address, RunningTimer)> {
         // Only the instances in a service graph have work timers.
-        self.scenario.services()?;
+        if !self.scenario.is_service_graph() {
+            return None;
+        }
         scene
             .nodes
             .iter()
@@ -75,8 +77,7 @@ impl Session {
     /// is a service graph. Pass it [`Session::clock`] to measure up to the current position.
     pub(crate) fn service_levels(&self) -> Option<&Recorder> {
         let recorder = self.current.history.service_levels.as_ref()?;
-        let is_service_graph = self.scenario.services().is_some();
-        is_service_graph.then_some(recorder)
+        self.scenario.is_service_graph().then_some(recorder)
     }
 
     /// Returns the service levels up to the current position, if the scenario has an SLO.

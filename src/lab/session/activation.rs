@@ -1,15 +1,14 @@
 //! When a fault stops being latent: at the first difference from the same run without it.
 //!
-//! That other run is the fault's `Control`, a fork of the world from just before the injection. It
-//! costs nothing until the kernel reports that the fault has touched an event. It then catches up,
-//! and keeps in step with the run until their records differ.
+//! That other run is the fault's `Control`, a fork of the world from just before the injection.
 //!
-//! An event is *touched* if the fault acted on it. That need not change what any node does, so a
-//! touch alone does not activate a fault. `EventKind::Pulled` is the trace record that applies a
-//! fault, and an *input* is an injection, a heal or a change of a setting.
+//! A fault *touches* an event if it acts on it. That need not change what any node does, so a touch
+//! alone does not activate a fault. A control costs nothing until the first touch. It then catches
+//! up, and keeps in step with the run until their records differ.
 //!
-//! For each step of the run, the caller invokes `before_input` if the step is an input, then
-//! `note_influences`, and then `observe` for each new record.
+//! For each step of the run, the caller invokes `before_input` if the step is an input (an
+//! injection, a heal or a change of a setting), then `note_influences`, and then `observe` for each
+//! new record.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -111,6 +110,7 @@ impl Activations {
 
     /// Reads a record of the step that `run` has just taken.
     pub fn observe(&mut self, record: &Record, run: &Driver) {
+        // A `Pulled` record applies a fault. The events that the fault touches cite that record.
         if let EventKind::Pulled { fault, .. } = record.what
             && !self.first.contains_key(&fault)
         {

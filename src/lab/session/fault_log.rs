@@ -75,15 +75,18 @@ impl FaultHistory {
         self.targets.iter().any(|(_, target)| *target == node)
     }
 
-    /// Returns whether a primitive cuts the links into the group that the fault has already cut
-    /// off. The targets of a link are its smaller side, so the senders would otherwise become
-    /// targets too, unless they outnumber the group.
+    /// Returns whether a primitive cuts the links into the group that the fault already targets.
+    ///
+    /// A partition cuts both directions, and the targets of each cut are its smaller side, or the
+    /// senders in a tie. If n1 and n2 are cut off from n3 and n4, the reverse cut would therefore
+    /// make n3 and n4 targets too.
     fn is_reverse_link(&self, primitive: &FaultPrimitive) -> bool {
         let FaultPrimitive::Link { to: NodeSelector::Only(group), .. } = primitive else {
             return false;
         };
-        let is_whole = group.len() == self.targets.len();
-        group.len() > 1 && is_whole && group.iter().all(|node| self.has_target(*node))
+        let is_same_as_targets =
+            group.len() == self.targets.len() && group.iter().all(|node| self.has_target(*node));
+        group.len() > 1 && is_same_as_targets
     }
 
     /// Logs that one of the fault's primitives was applied in `record`, and the nodes it reached.
@@ -92,8 +95,8 @@ impl FaultHistory {
         if self.is_reverse_link(primitive) {
             return;
         }
-        // `held` lists the addresses that the primitive targets.
-        for node in primitive.held().unwrap_or_default() {
+        let targets = primitive.held().unwrap_or_default();
+        for node in targets {
             if node.is_node() && !self.has_target(*node) {
                 self.targets.push((record.id, *node));
             }
@@ -102,15 +105,18 @@ impl FaultHistory {
 
     /// Returns whether the fault can be what `observer` noticed at `now`, when it blamed `blamed`.
     fn explains(&self, observer: Address, blamed: Option<Address>, now: Instant) -> bool {
+        // A latent fault cannot be noticed, and a faulty node is no witness to its own fault.
+        if self.activated.is_none() || self.has_target(observer) {
+            return false;
+        }
         let blames_target = blamed.is_some_and(|node| self.has_target(node));
         // A healed fault explains only a report that names its target, and only for a short time.
-        let is_current = match self.healed {
-            Some(healed) => blames_target && now.since(healed.at) <= GRACE,
-            None => true,
-        };
-        // Rule the fault out if it has targets and the report blames some other node.
-        let is_relevant = blames_target || blamed.is_none() || self.targets.is_empty();
-        is_current && is_relevant && self.activated.is_some() && !self.has_target(observer)
+        if let Some(healed) = self.healed {
+            return blames_target && now.since(healed.at) <= GRACE;
+        }
+        // A fault on n1 does not explain a suspicion of n2. One without targets, such as extra
+        // load, can explain any report.
+        blames_target || blamed.is_none() || self.targets.is_empty()
     }
 
     fn truncate(&mut self, next: EventId) {

@@ -20,7 +20,6 @@ use crate::lab::scenario::script::validate::{self, LINES_MAX};
 use crate::lab::scenario::script::{SEED_COMMENT, idle, moments};
 use crate::lab::scenario::validate::{RUN_MAX, require};
 use crate::lab::scenario::{PlannedSwitch, Scenario};
-use crate::protocols::ProtocolSpec;
 use crate::sim::kernel::director::{self, Clock, Director, Waiting};
 use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
 use crate::sim::script::{Naming, Sentence};
@@ -44,7 +43,7 @@ impl RunCommand {
 impl Scenario {
     /// Returns a title that stays true whatever a user does to the run, unlike "…, no faults".
     pub(crate) fn neutral_title(&self) -> String {
-        if self.services().is_some() {
+        if self.is_service_graph() {
             return self.title.clone();
         }
         let protocol = self.protocol.entry().display_name();
@@ -97,23 +96,26 @@ impl Session {
     /// Returns whether the run is of a built-in protocol other than a service graph, and no script
     /// holds its clock.
     pub(crate) fn is_free_running_cluster(&self) -> bool {
-        let is_service_graph = matches!(self.scenario().protocol, ProtocolSpec::Mesh(_));
-        !is_service_graph && self.custom_protocol().is_none() && self.runs_by_itself()
+        !self.scenario.is_service_graph()
+            && self.custom_protocol().is_none()
+            && self.runs_by_itself()
     }
 
-    /// Returns whether the run is an ordinary, unscripted one from here on. It is if it has no
-    /// sentences. Otherwise its last sentence must have restarted the clock, its latest fault must
-    /// not be one that only a sentence can express, and it must not belong to a lesson.
+    /// Returns whether the run is an ordinary, unscripted one from here on.
     pub(crate) fn runs_by_itself(&self) -> bool {
         if !self.has_sentences() {
             return true;
         }
-        // The step-by-step explanation of a fault (its walkthrough) covers only the fault classes.
-        // It cannot explain a fault such as a single lost message or an early timeout.
+        if self.is_in_lesson() || self.is_directed() {
+            return false;
+        }
+        // The step-by-step explanation of a fault covers only the fault classes. It cannot explain
+        // a fault that only a sentence can express, such as a single lost message.
         let latest_fault = self.faults.values().next_back();
-        let is_sentence_fault =
-            latest_fault.is_some_and(|fault| fault.spec.script_step().is_some());
-        self.has_resumed() && !is_sentence_fault && !self.is_directed() && !self.is_in_lesson()
+        if latest_fault.is_some_and(|fault| fault.spec.script_step().is_some()) {
+            return false;
+        }
+        self.has_resumed()
     }
 
     /// Returns whether the branch's last sentence restarts the clock, and has been applied.

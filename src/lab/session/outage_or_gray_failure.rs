@@ -68,8 +68,7 @@ pub(crate) fn was_plain_outage(
 /// an instance come from a failing dependency or from overload, so they are not reported as a gray
 /// failure.
 pub(crate) fn is_bystander(session: &Session, node: Address) -> bool {
-    let is_service_graph = session.scenario().services().is_some();
-    is_service_graph
+    session.scenario().is_service_graph()
         && !session.faults().iter().any(|(fault, _)| is_target(session, fault.id, node))
 }
 
@@ -82,7 +81,7 @@ fn is_target(session: &Session, fault: FaultId, node: Address) -> bool {
 /// could explain its errors.
 fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
     let is_recent = |end: Instant| instant.since(end) <= RECOVERY_PERIOD;
-    let mut is_recovering = match last_state_change(session, node, instant) {
+    let has_just_restarted = match last_state_change(session, node, instant) {
         Some(change) => match change.state {
             ProcessState::Down => return Some(Outage::Crashed),
             ProcessState::Paused => return Some(Outage::Paused),
@@ -91,22 +90,29 @@ fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outag
         None => false,
     };
 
+    let mut has_just_reconnected = false;
     let mut has_other_fault = false;
     for (fault, _) in session.faults() {
         if fault.at > instant || !is_target(session, fault.id, node) {
             continue;
         }
-        match healed_at(session, fault.id) {
-            // The fault was already healed at `instant`. In the other two arms, it was still in
-            // force.
-            Some(end) if end <= instant => {
-                is_recovering |= is_partition(&fault.spec) && is_recent(end);
-            }
-            _ if is_partition(&fault.spec) => return Some(Outage::Partitioned),
-            _ => has_other_fault |= !ends_on_restart(&fault.spec),
+        // A fault that was already healed matters only if it was a recent partition.
+        if let Some(end) = healed_at(session, fault.id)
+            && end <= instant
+        {
+            has_just_reconnected |= is_partition(&fault.spec) && is_recent(end);
+            continue;
         }
+        if is_partition(&fault.spec) {
+            return Some(Outage::Partitioned);
+        }
+        has_other_fault |= !ends_on_restart(&fault.spec);
     }
-    (is_recovering && !has_other_fault).then_some(Outage::Recovering)
+
+    if has_other_fault {
+        return None;
+    }
+    (has_just_restarted || has_just_reconnected).then_some(Outage::Recovering)
 }
 
 /// Returns the last crash, pause, restart or resumption of a node up to an instant.

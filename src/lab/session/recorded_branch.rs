@@ -426,12 +426,12 @@ impl History {
                 let status = FaultStatus::Healed;
                 self.status_changes.push_back(StatusChange { record: record.id, fault, status });
             }
-            // One of the fault's low-level effects was applied. `held` lists its targets.
+            // One of the fault's low-level effects was applied.
             EventKind::Pulled { fault, lever: ref primitive } => {
                 if !self.fault_targets.contains_key(&fault)
-                    && let Some(nodes) = primitive.held()
+                    && let Some(target_nodes) = primitive.held()
                 {
-                    let targets = FirstTargets { record: record.id, nodes: nodes.to_vec() };
+                    let targets = FirstTargets { record: record.id, nodes: target_nodes.to_vec() };
                     self.fault_targets.insert(fault, targets);
                 }
             }

@@ -75,7 +75,7 @@ pub(crate) struct Contract {
 impl Contract {
     pub(crate) fn new(scenario: &Scenario, facts: &Facts) -> Contract {
         let deadline = match &scenario.workload {
-            WorkloadSpec::Register(spec) if scenario.services().is_none() => Some(spec.deadline),
+            WorkloadSpec::Register(spec) if !scenario.is_service_graph() => Some(spec.deadline),
             _ => None,
         };
         Contract { slo: scenario.slo(), deadline, refused_write: facts.refused_write }

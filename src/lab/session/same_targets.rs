@@ -6,7 +6,7 @@
 //! both runs, because the zone decides how many nodes are left.
 //!
 //! There are two steps. `for_rerun` replaces a target such as "the leader's zone" with "the zone of
-//! n1". After a setting has changed, `keep` corrects the targets whose meaning has shifted.
+//! n1". After a setting has changed, `restore` corrects the targets whose meaning has shifted.
 
 use super::scenario_variant::as_written;
 use crate::faults::{FaultSpec, Target};
@@ -21,7 +21,7 @@ use crate::sim::{Address, Domain, FaultId, Span};
 pub(crate) fn for_rerun(session: &Session) -> Scenario {
     let session = session.at_end();
     let mut scenario = as_written(&session);
-    if scenario.services().is_some() {
+    if scenario.is_service_graph() {
         return scenario;
     }
 
@@ -75,21 +75,22 @@ fn first_of_domain(
     if hit.iter().all(|node| domain_of(node) == hit_domain) {
         nodes.find(|node| domain_of(node) == hit_domain)
     } else {
-        // The hit nodes span several domains. The targets of a partition are its smaller side,
-        // which here is everything outside the domain, so pick a node that was not hit.
+        // The hit nodes span several domains, so the fault is a partition, whose targets are its
+        // smaller side. If a zone with n1, n2 and n3 is cut off from n4 and n5, the targets are n4
+        // and n5. So the domain consists of the nodes that were not hit.
         nodes.find(|node| !hit.contains(node))
     }
 }
 
 /// Adjusts the faults in `changed` so that they hit the same targets as in `before`. Skips any
 /// fault that the change itself has edited.
-pub(super) fn keep(before: &Scenario, changed: &mut Scenario) {
+pub(super) fn restore(before: &Scenario, changed: &mut Scenario) {
     for (index, planned) in before.faults.iter().enumerate() {
         if changed.faults.get(index) != Some(planned) {
             continue;
         }
         let mut fault = planned.fault.clone();
-        keep_domain(before, changed, &mut fault);
+        restore_domain(before, changed, &mut fault);
         if planned.id.starts_with(USER_FAULT_PREFIX) {
             fault = fault.aimed(|target| first_instance(before, changed, target));
         }
@@ -99,9 +100,9 @@ pub(super) fn keep(before: &Scenario, changed: &mut Scenario) {
 
 /// If a fault targets "the zone of n1", and n1 has moved to another zone, makes it name the former
 /// zone instead, provided that it still exists. The same goes for other kinds of domain.
-fn keep_domain(before: &Scenario, changed: &Scenario, fault: &mut FaultSpec) {
+fn restore_domain(before: &Scenario, changed: &Scenario, fault: &mut FaultSpec) {
     match fault {
-        FaultSpec::After { fault, .. } => keep_domain(before, changed, fault),
+        FaultSpec::After { fault, .. } => restore_domain(before, changed, fault),
         FaultSpec::Correlated { domain, name, of, .. } => {
             let Some(Target::Node(node)) = *of else { return };
             let Some(former_domain) = before.domain_of(node, *domain) else { return };

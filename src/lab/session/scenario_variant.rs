@@ -15,36 +15,38 @@
 //! | `weakness_id` | `5 nodes, which are too few for this` | the weakness, in JSON |
 //! | `settings` | `nodes=7` | the argument of `--set` |
 //!
-//! A *switch* is an on/off setting. A script's lines (*sentences*) are stored among a scenario's
-//! switches.
+//! A *switch* is an on/off setting. A script's lines are stored among a scenario's switches.
+
+mod quorums;
+mod user_commands;
+mod zones;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::command::{Fault, Origin};
+pub(crate) use quorums::quorums_intersect;
+use quorums::{majority_settings, with_majorities};
+use user_commands::{write_faults, write_switches};
+use zones::{describe_largest_zone, zones_to_spread_over};
+pub(crate) use zones::{largest_domain, tolerates_any_domain};
+
 use super::same_targets;
-use crate::faults::{FaultSpec, Target};
-use crate::lab::scenario::script::{Line, USER_FAULT_PREFIX, port};
+use crate::lab::scenario::script::port;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{
-    PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
-    resolve_service_graph,
+    PlannedSwitch, Scenario, TopologySpec, build_simulation, mitigations, overrides,
 };
-use crate::lab::{CustomProtocol, Names, RUN_MAX, RunCommand, Session};
+use crate::lab::{CustomProtocol, RUN_MAX, Session};
 use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload};
 use crate::mechanisms::{Mechanism, setting_title};
 use crate::protocols::common::fault_bounds::bound;
 use crate::protocols::{PROTOCOLS, ProtocolSpec};
-use crate::sim::collections::SmallMap;
+use crate::sim::Span;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
-use crate::sim::script::{Sentence, directive};
-use crate::sim::{Domain, FaultId, Input, Span};
 use crate::{mechanisms, protocols};
 
 /// Maximum number of extra nodes to try when searching for a cluster that tolerates more faults.
 const MORE_NODES_MAX: u16 = 4;
-/// Number of zones to spread nodes over, so that no zone has a majority.
-const ZONES: usize = 3;
 
 /// A single change to a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -82,7 +84,9 @@ impl Change {
                 changed.switches.insert(0, planned);
             }
             Change::Majorities => changed.protocol = with_majorities(scenario)?,
-            Change::Spread => changed.topology = TopologySpec::Spread { zones: zones(scenario)? },
+            Change::Spread => {
+                changed.topology = TopologySpec::Spread { zones: zones_to_spread_over(scenario)? }
+            }
             Change::Nodes(nodes) => changed.nodes = *nodes,
             Change::Setting(text) => changed = with_settings(&changed, text).ok()?,
             // A script names the messages and timers of its own protocol.
@@ -96,7 +100,7 @@ impl Change {
         if changed == original || changed.check().is_err() {
             return None;
         }
-        same_targets::keep(&original, &mut changed);
+        same_targets::restore(&original, &mut changed);
         Some(changed)
     }
 
@@ -134,8 +138,7 @@ impl Change {
         // For a service graph, return setting overrides such as `api.db.pool = 20`. Its
         // fault-tolerance mechanisms are configured by settings, not by feature toggles.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
-            let settings =
-                resolve_service_graph::candidate_mitigations(spec).into_iter().map(Change::Setting);
+            let settings = mitigations::candidates(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
         }
 
@@ -232,7 +235,9 @@ impl Change {
             Change::Nodes(nodes) => Some(format!("nodes={nodes}")),
             Change::Setting(text) => Some(text.clone()),
             Change::Majorities => Some(majority_settings(scenario)),
-            Change::Spread => Some(format!("topology=Spread(zones: {:?})", zones(scenario)?)),
+            Change::Spread => {
+                Some(format!("topology=Spread(zones: {:?})", zones_to_spread_over(scenario)?))
+            }
             Change::Algorithm(_) => None,
         }
     }
@@ -316,166 +321,11 @@ pub(crate) fn retitled(scenario: Scenario) -> Scenario {
     Scenario { title: scenario.neutral_title(), ..scenario }
 }
 
-const fn majority(scenario: &Scenario) -> u16 {
-    scenario.nodes / 2 + 1
-}
-
-/// Returns the scenario's protocol with majority quorums. Returns `None` if it already has them, or
-/// if its quorum sizes are not configurable.
-fn with_majorities(scenario: &Scenario) -> Option<ProtocolSpec> {
-    if has_majorities(scenario) {
-        return None;
-    }
-    let mut protocol = scenario.protocol.clone();
-    match &mut protocol {
-        ProtocolSpec::Paxos(spec) => {
-            spec.prepare_quorum = None;
-            spec.accept_quorum = None;
-            spec.disjoint_quorums = false;
-        }
-        ProtocolSpec::MultiPaxos(spec) => {
-            spec.prepare_quorum = None;
-            spec.accept_quorum = None;
-            spec.disjoint_quorums = false;
-        }
-        ProtocolSpec::QuorumStore(spec) => {
-            spec.read = None;
-            spec.write = None;
-            // A sloppy quorum may use substitute nodes, so two of them need not intersect.
-            spec.sloppy = false;
-        }
-        _ => return None,
-    }
-    Some(protocol)
-}
-
-/// Writes the change to majority quorums in the syntax of `--set`.
-fn majority_settings(scenario: &Scenario) -> String {
-    if let ProtocolSpec::QuorumStore(spec) = &scenario.protocol {
-        let size = majority(scenario);
-        let strict = if spec.sloppy { ", sloppy=false" } else { "" };
-        return format!("read={size}, write={size}{strict}");
-    }
-    let strict = if quorums_intersect(scenario) { "" } else { ", disjoint_quorums=false" };
-    format!("prepare_quorum=None, accept_quorum=None{strict}")
-}
-
-/// Returns whether the scenario's protocol has configurable quorum sizes that are all set to a
-/// majority of the nodes.
-fn has_majorities(scenario: &Scenario) -> bool {
-    let is_majority = |size: Option<u16>| size.is_none_or(|size| size == majority(scenario));
-    match &scenario.protocol {
-        ProtocolSpec::Paxos(spec) => {
-            is_majority(spec.prepare_quorum)
-                && is_majority(spec.accept_quorum)
-                && !spec.disjoint_quorums
-        }
-        ProtocolSpec::MultiPaxos(spec) => {
-            is_majority(spec.prepare_quorum)
-                && is_majority(spec.accept_quorum)
-                && !spec.disjoint_quorums
-        }
-        // For a quorum store, compare only the read and write quorum sizes. Ignore `spec.sloppy`,
-        // because turning sloppy quorums off is suggested as a change of its own.
-        ProtocolSpec::QuorumStore(spec) => is_majority(spec.read) && is_majority(spec.write),
-        _ => false,
-    }
-}
-
-/// Returns whether the scenario's two kinds of quorum (read and write, or prepare and accept)
-/// always share at least one node.
-pub(crate) fn quorums_intersect(scenario: &Scenario) -> bool {
-    let size = |configured: Option<u16>| configured.unwrap_or(majority(scenario));
-    let overlap = |one, other| size(one) + size(other) > scenario.nodes;
-    match &scenario.protocol {
-        ProtocolSpec::Paxos(spec) => overlap(spec.prepare_quorum, spec.accept_quorum),
-        ProtocolSpec::MultiPaxos(spec) => overlap(spec.prepare_quorum, spec.accept_quorum),
-        ProtocolSpec::QuorumStore(spec) => overlap(spec.read, spec.write) && !spec.sloppy,
-        _ => true,
-    }
-}
-
-#[derive(Default)]
-struct Zone {
-    name: String,
-    nodes: u16,
-}
-
-/// Returns the zone with the most nodes.
-fn largest_zone(scenario: &Scenario) -> Zone {
-    let mut sizes: SmallMap<String, u16> = SmallMap::new();
-    for place in build_simulation::locations_and_versions(scenario) {
-        *sizes.entry(place.zone).or_default() += 1;
-    }
-    let zones = sizes.into_iter().map(|(name, nodes)| Zone { name, nodes });
-    zones.max_by_key(|zone| zone.nodes).unwrap_or_default()
-}
-
-/// Returns the number of nodes in the largest failure domain of a kind.
-pub(crate) fn largest_domain(scenario: &Scenario, domain: Domain) -> usize {
-    let mut sizes: SmallMap<String, usize> = SmallMap::new();
-    for place in build_simulation::locations_and_versions(scenario) {
-        *sizes.entry(place.name(domain)).or_default() += 1;
-    }
-    sizes.values().copied().max().unwrap_or_default()
-}
-
-/// Returns whether the scenario would tolerate each of its correlated faults in any domain.
-pub(crate) fn tolerates_any_domain(scenario: &Scenario) -> bool {
-    scenario.faults.iter().all(|planned| match planned.fault.inner() {
-        FaultSpec::Correlated { domain, .. } => {
-            largest_domain(scenario, *domain) <= usize::from(scenario.bound().down)
-        }
-        _ => true,
-    })
-}
-
-/// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. If the zone has no
-/// name, the text `unnamed` replaces `zone a`.
-fn describe_largest_zone(scenario: &Scenario, unnamed: &str) -> String {
-    let Zone { name, nodes } = largest_zone(scenario);
-    let place = if name.is_empty() { unnamed.to_owned() } else { format!("zone {name}") };
-    format!("{nodes} of {} nodes in {place}", scenario.nodes)
-}
-
 /// Returns the name, as used in JSON output, of the mechanism that a feature toggle controls.
 pub fn name_of(switch: &str) -> String {
     match mechanisms::of_switch(switch) {
         Some(mechanism) => mechanism.name.to_owned(),
         None => switch.replace('_', " "),
-    }
-}
-
-/// Returns at least three zone names to spread the nodes over, starting with the scenario's own.
-/// Returns `None` if spreading would not help: no fault targets a physical failure domain, or no
-/// zone has half of the nodes.
-fn zones(scenario: &Scenario) -> Option<Vec<String>> {
-    let largest = largest_zone(scenario).nodes;
-    let is_already_spread = largest <= scenario.nodes.div_ceil(ZONES as u16);
-    let has_physical_fault = scenario.faults.iter().any(targets_physical_domain);
-    if !has_physical_fault || largest * 2 < scenario.nodes || is_already_spread {
-        return None;
-    }
-
-    let mut zones: Vec<String> = match &scenario.topology {
-        TopologySpec::Together => Vec::new(),
-        TopologySpec::Spread { zones } | TopologySpec::Packed { zones, .. } => zones.clone(),
-        TopologySpec::Places(places) => places.iter().map(|place| place.zone.clone()).collect(),
-    };
-    zones.sort();
-    zones.dedup();
-
-    let missing = ZONES.saturating_sub(zones.len());
-    let unused_names = ('a'..='z').map(String::from).filter(|name| !zones.contains(name));
-    let new_zones: Vec<String> = unused_names.take(missing).collect();
-    zones.extend(new_zones);
-    Some(zones)
-}
-
-fn targets_physical_domain(planned: &PlannedFault) -> bool {
-    match planned.fault.inner() {
-        FaultSpec::Correlated { domain, .. } => *domain != Domain::Version,
-        _ => false,
     }
 }
 
@@ -494,83 +344,4 @@ pub fn as_written(session: &Session) -> Scenario {
         scenario.until = (Span(run_end.0) + Span::secs(1)).min(RUN_MAX);
     }
     scenario
-}
-
-/// Adds the user's faults to `scenario`, and ends its own faults when they were healed.
-fn write_faults(session: &Session, scenario: &mut Scenario) {
-    let has_script = session.has_sentences();
-    let names = Names::of(scenario);
-    // Collect the duration (`heal_after`) of each fault that the user injected. It must come from
-    // the user's command, because a fault that heals by itself has no `Input::Heal` in the journal.
-    let mut durations = session.commands().iter().filter_map(|(_, command)| match command {
-        RunCommand::Inject { heal_after, .. } => Some(*heal_after),
-        _ => None,
-    });
-
-    for (fault, _) in session.faults() {
-        if session.is_scripted(fault.id) {
-            continue;
-        }
-        // In a run with a script, `write_switches` turns the heal into a line instead, so that it
-        // keeps its order among the other lines.
-        let healed_at = if has_script { None } else { time_of_heal(session, fault.id) };
-
-        if let Origin::Scenario(id) = &fault.origin
-            && let Some(planned) = scenario.faults.iter_mut().find(|planned| planned.id == *id)
-        {
-            planned.until = healed_at.or(planned.until);
-        } else {
-            let duration = durations.next().flatten();
-            scenario.faults.push(plan_user_fault(fault, duration, healed_at, &names));
-        }
-    }
-}
-
-/// Returns the time of the first input that heals a fault.
-fn time_of_heal(session: &Session, fault: FaultId) -> Option<Span> {
-    let mut inputs = session.journal().iter();
-    let heal = inputs.find(|timed| matches!(timed.input, Input::Heal(id) if id == fault))?;
-    Some(Span(heal.at.0))
-}
-
-/// Schedules a fault that the user injected. It ends after `duration` or at `healed_at`, whichever
-/// comes first.
-fn plan_user_fault(
-    fault: Fault,
-    duration: Option<Span>,
-    healed_at: Option<Span>,
-    names: &Names,
-) -> PlannedFault {
-    let at = Span(fault.at.0);
-    let expires_at = duration.map(|duration| at + duration);
-    let until = [healed_at, expires_at].into_iter().flatten().min();
-
-    // Name the fault's target (such as `db`) instead of using its address, because addresses shift
-    // when the number of instances changes.
-    let spec = fault.spec.aimed(|target| match target {
-        Target::Node(node) => Some(Target::Named(vec![names.name(*node)?.to_owned()])),
-        _ => None,
-    });
-    PlannedFault { id: format!("{USER_FAULT_PREFIX}{}", fault.id), at, until, fault: spec }
-}
-
-/// Adds the user's switch changes and sentences to `scenario`. In a run with a script, each heal
-/// becomes a sentence too.
-fn write_switches(session: &Session, scenario: &mut Scenario) {
-    let has_script = session.has_sentences();
-    for (at, command) in session.commands() {
-        let at = Span(at.0);
-        match command {
-            RunCommand::Heal(fault) if has_script => {
-                let switch = directive::encode(Sentence::Heal(*fault));
-                scenario.switches.push(PlannedSwitch { at, switch, on: true });
-            }
-            RunCommand::Set { switch, on } => {
-                scenario.switches.push(PlannedSwitch { at, switch: switch.clone(), on: *on });
-            }
-            _ => {}
-        }
-    }
-    // Put the plain switches first, in their present order, and then the script's lines by time.
-    scenario.switches.sort_by_key(|planned| Line::of(planned).map(|line| line.at));
 }

@@ -2,10 +2,6 @@
 //!
 //! The graph's `parts` are its services and its *traffic sources*: groups of external users, for
 //! which `is_outside` is true. A part's `needs` are its dependencies.
-//!
-//! A service can publish a `release`, which others download if they have `updates`. One with
-//! `repairs` models a team of operators. One with `guards` rejects an admin `command` that would
-//! stop a service that it guards.
 
 use super::Advice;
 use crate::faults::{Change, FaultSpec, Target};
@@ -41,6 +37,7 @@ fn part_warnings(graph: &ServiceGraph, part: &ResolvedService) -> Vec<Problem> {
     if part.is_outside() {
         problems.extend(traffic_source_warnings(&part.spec));
     }
+    // A service with `updates` downloads the `release` that another service publishes.
     if let Some(updates) = &part.spec.updates
         && let Some(publisher) = find_service(graph, &updates.from)
         && publisher.spec.release.is_none()
@@ -48,6 +45,7 @@ fn part_warnings(graph: &ServiceGraph, part: &ResolvedService) -> Vec<Problem> {
         let reason = "its source publishes nothing";
         problems.push(field_warning("updates", reason, "a `release` on the source"));
     }
+    // A service with `repairs` models a team of operators.
     if let Some(repairs) = &part.spec.repairs {
         for (index, action) in repairs.actions.iter().enumerate() {
             if let Some(problem) = action_warning(graph, action) {
@@ -164,7 +162,10 @@ fn is_unused(graph: &ServiceGraph, part: &ResolvedService) -> bool {
 
 /// Returns why a listed mechanism has no effect in a service graph, and what to write instead.
 pub(super) fn mechanism_warning(scenario: &Scenario, mechanism: Mechanism) -> Option<Advice> {
-    let has_queue = scenario.service_graph()?.parts.iter().any(is_queue);
+    let has_message_queue = scenario.service_graph()?.parts.iter().any(is_queue);
+    // The scenario's `service` field gives each instance a queue of work, on which deadlines,
+    // bulkheads and load shedding do have an effect.
+    let has_work_queues = scenario.service.is_some();
     let per_dependency =
         |expected| Advice::new("a `Mesh` configures it for each dependency", expected);
     Some(match mechanism {
@@ -176,14 +177,12 @@ pub(super) fn mechanism_warning(scenario: &Scenario, mechanism: Mechanism) -> Op
             "`health_check: (sends_request: true)` in the service",
         ),
         Mechanism::Checksum | Mechanism::Scrub => no_data(),
-        Mechanism::DiskWatchdog if !has_queue => no_disk(),
-        // If the scenario sets its `service` field, do not warn about the mechanisms below. That
-        // field gives each instance a queue, so deadlines, bulkheads and load shedding do have an
-        // effect.
-        _ if scenario.service.is_some() => return None,
-        Mechanism::Deadlines => per_dependency("`deadline: \"3s\"` in `depends_on`"),
-        Mechanism::Bulkhead => per_dependency("a small `pool` in `depends_on`"),
-        Mechanism::LoadShedding => {
+        Mechanism::DiskWatchdog if !has_message_queue => no_disk(),
+        Mechanism::Deadlines if !has_work_queues => {
+            per_dependency("`deadline: \"3s\"` in `depends_on`")
+        }
+        Mechanism::Bulkhead if !has_work_queues => per_dependency("a small `pool` in `depends_on`"),
+        Mechanism::LoadShedding if !has_work_queues => {
             Advice::new("a `Mesh` configures it for each service", "a short `queue`")
         }
         _ => return None,
@@ -275,6 +274,8 @@ fn is_queue(part: &ResolvedService) -> bool {
     part.spec.message_queue.is_some()
 }
 
+/// Returns whether a service has a job in which a software bug can show: it rejects the admin
+/// commands that would stop a service that it `guards`, or it downloads `updates`.
 fn has_guards_or_updates(part: &ResolvedService) -> bool {
     !part.spec.guards.is_empty() || part.spec.updates.is_some()
 }

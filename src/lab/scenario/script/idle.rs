@@ -1,10 +1,8 @@
 //! Finds the *idle* lines of a script by running it, and can turn them into comments. A line is
 //! idle if it does nothing, such as `drop AppendEntries n1 -> n2` when no such message is sent.
 //!
-//! The command on a line is a `Sentence`. It is an action, or a *rule* that applies to the messages
-//! that follow from the action before it. `Settle` is the action that only ends such rules. A *cue*
-//! is a parsed line with its index and its fault's id. The `Director` runs the script, and can stop
-//! the clock while it does so.
+//! The command on a line is a `Sentence`, and the `Director` is the part of the kernel that carries
+//! it out.
 
 use super::ScheduledLine;
 use super::{Line, validate};
@@ -61,8 +59,8 @@ pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
         let Some(ScheduledLine { at, cue: idle, .. }) = scheduled else {
             return;
         };
-        // Give up if the run ends before this line, which no comment can change. A `Settle` is idle
-        // only for that reason, and would be replaced by another `Settle`.
+        // Give up if the run ends before this line, which no comment can change. The placeholder
+        // `Settle` is idle only for that reason, and replacing it with itself would never end.
         if at.0 > scenario.until.0 || idle.sentence == Sentence::Settle {
             return;
         }
@@ -107,10 +105,15 @@ fn rewritten_line(line: Line<'_>, index: usize, idle: &ScriptLine) -> Option<Str
 /// Returns a sentence that has the same effect on the clock as `sentence` and no other, so that
 /// later lines keep their times. Returns `None` if `sentence` does not affect the clock.
 fn placeholder(line: Line<'_>, sentence: &Sentence) -> Option<Sentence> {
-    match sentence {
-        Sentence::Heal(_) if line.is_timed() => None,
-        _ if line.is_timed() => Some(Sentence::StopClock),
-        _ if sentence.is_rule() => None,
-        _ => Some(Sentence::Settle),
+    // A line with a time stops the clock, unless it only heals a fault.
+    if line.is_timed() {
+        let is_heal = matches!(sentence, Sentence::Heal(_));
+        return if is_heal { None } else { Some(Sentence::StopClock) };
     }
+    // A rule, such as `drop`, only modifies the action before it.
+    if sentence.is_rule() {
+        return None;
+    }
+    // An action ends the rules of the previous action. `Settle` does that and nothing else.
+    Some(Sentence::Settle)
 }

@@ -92,7 +92,7 @@ pub(crate) fn is_known(scenario: &Scenario, written: &str) -> bool {
 
 /// Lists at least one message for each name that can occur in a run of the scenario.
 fn examples(scenario: &Scenario) -> Vec<MessageSummary> {
-    let is_service_graph = scenario.services().is_some();
+    let is_service_graph = scenario.is_service_graph();
     let mut kinds = scenario.protocol.entry().messages.to_vec();
     if is_service_graph || !scenario.monitors.is_empty() {
         kinds.extend([&PING, &PONG, &REPORT, &JUDGEMENT]);

@@ -9,8 +9,7 @@
 //! reserved prefix (see `sim::script::directive`).
 //!
 //! A line is *timed* if it starts with a time, as in `at 2s: crash n1`. Lines without a time run in
-//! order from the start. A *cue* is a `ScriptLine`. A *saved session* is a scenario file that
-//! records an interactive run, including the faults that the user injected.
+//! order from the start.
 
 pub(crate) mod idle;
 pub(crate) mod message_names;
@@ -39,7 +38,8 @@ pub(crate) const SEED: u64 = 1;
 /// The start of the name under which a scenario saves a fault that the user injected.
 pub(crate) const USER_FAULT_PREFIX: &str = "by-hand-";
 
-/// The start of a saved session's first line, which gives its seed.
+/// The start of the comment that gives the seed of a *saved session*, which is a scenario file that
+/// records an interactive run.
 pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
 
 /// Reads the seed of a saved session, even if an editor has moved the comment or changed its spaces,
@@ -211,6 +211,7 @@ impl Scenario {
 /// A line of a script, with its time and the fault that it injects, if any.
 pub(crate) struct ScheduledLine {
     pub at: Instant,
+    /// The line as the kernel receives it.
     pub cue: ScriptLine,
     pub fault: Option<FaultSpec>,
 }
@@ -219,9 +220,11 @@ pub(crate) struct ScheduledLine {
 pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
     let mut inputs = Vec::new();
     for ScheduledLine { at, cue, fault } in scenario.cues() {
-        // A rerun may leave out this fault. The rules that follow it must then not apply to the
-        // previous action, so put a `Settle`, which only ends that action's rules, between the two.
-        if at == Instant::ZERO && fault.is_some() && !cue.sentence.is_rule() {
+        // A rerun may leave out a fault. If a script has a write, then `crash n1` and then a `drop`
+        // rule, the rule must not apply to the write once the crash is left out. So put a `Settle`,
+        // which only ends the previous action's rules, before each action that is a fault.
+        let is_untimed_action = at == Instant::ZERO && !cue.sentence.is_rule();
+        if is_untimed_action && fault.is_some() {
             let barrier =
                 ScriptLine { line: cue.line, fault: NO_FAULT, sentence: Sentence::Settle };
             inputs.push(TimedInput { at, input: barrier.to_input(at) });
