@@ -9,8 +9,7 @@
 //! ```
 //!
 //! The errors come from the nodes' crashes and queues, from the faults' immediate effects and from
-//! the *findings* of the oracles (property checkers). A *stall* is a finding that a liveness
-//! property is violated.
+//! the *findings* of the oracles (property checkers).
 
 use std::cmp::Reverse;
 
@@ -68,8 +67,8 @@ impl<'a> Assessment<'a> {
     /// Returns the lanes for the periods in which every node was down, and the quorum was lost.
     fn outage_lanes(&self) -> Vec<ErrorLane<'a>> {
         let mut lanes = Vec::new();
-        // Only a service graph has a `flow`. Its outages are reported for each service instead.
-        if self.flow.is_none() {
+        // The outages of a service graph are reported for each service instead.
+        if !self.is_service_graph() {
             let nodes: Vec<_> = (1..=self.session.scenario().nodes).map(Address::Node).collect();
             let bars = self.periods_stopped(&nodes, nodes.len());
             lanes.push(Lane { subject: Error::ongoing(ErrorKind::Outage(Outage::Total)), bars });
@@ -119,15 +118,19 @@ impl<'a> Assessment<'a> {
             let repairs = self.faults.iter().filter_map(|fault| fault.healed);
             return repairs.filter(|at| *at > finding.at).max().unwrap_or(finding.at);
         }
-        // A violated invariant (a `Breach`) is a point in time, unless it is permanent or declares
-        // a live node dead. Any other error is still going on.
-        let is_momentary = finding.grade == Severity::Breach
-            && !properties::is_permanent(finding)
-            && !properties::is(finding, &[&membership_accuracy::KIND]);
-        if is_momentary { finding.at } else { self.now }
+        // Permanent damage does not end, and a node that was declared dead stays so.
+        if properties::is_permanent(finding)
+            || properties::is(finding, &[&membership_accuracy::KIND])
+        {
+            return self.now;
+        }
+        // Any other violated invariant (a `Breach`) is a point in time, such as a double vote. All
+        // remaining errors are still going on.
+        if finding.grade == Severity::Breach { finding.at } else { self.now }
     }
 
-    /// Returns a lane for each stall that is an error, and arose only because time passed.
+    /// Returns a lane for each wait that grew too long without any event to mark that moment, if it
+    /// counts as an error: replicas that stay different, although quorums hide that from clients.
     fn silent_stall_lanes(&self) -> Vec<ErrorLane<'a>> {
         let mut lanes = Vec::new();
         for stall in self.session.silent_stalls().filter(|stall| self.is_error(&stall.finding)) {
@@ -156,8 +159,8 @@ impl<'a> Assessment<'a> {
         Lane { subject: error, bars }.joined(BURST_GAP)
     }
 
-    /// Returns the lane of a fault's immediate effect, if it has acted. That lasts as long as the
-    /// fault, unless it crashes nodes repeatedly.
+    /// Returns the lane of a fault's immediate effect, if the fault has acted. The effect lasts as
+    /// long as the fault, except that a crash has a bar only while its nodes are down.
     fn direct_lane(&self, fault: &AssessedFault) -> Option<ErrorLane<'a>> {
         let period = self.active_period(fault)?;
         let error = errors::direct(self, fault)?;
@@ -205,7 +208,8 @@ impl<'a> Assessment<'a> {
         Some(Lane { subject: Error { kind, is_over: true }, bars: vec![Bar { start, end }] })
     }
 
-    /// Returns the lane of a current error. It has no bars if another lane has the error's history.
+    /// Returns the lane of a current error. Only a wiped disk and an unidentified error get bars
+    /// here, because the other kinds already have their own lanes.
     fn current_error_lane(&self, error: &Error<'a>) -> ErrorLane<'a> {
         let are_all_faults_latent = self.faults.iter().all(|fault| fault.activated.is_none());
         let bars = match &error.kind {

@@ -36,7 +36,8 @@ impl<'a> Assessment<'a> {
         let mut lanes = Vec::new();
         self.add_findings(&mut lanes, &mut wrong_reads, &failed);
         self.add_silent_stalls(&mut lanes);
-        // Wrong reads whose bars no violation has taken are those that a Byzantine node served.
+        // `add_findings` has emptied `wrong_reads` if a violation explains them. Otherwise a
+        // Byzantine node has served them.
         if self.counts_since(Instant::ZERO).wrong_reads > 0 {
             add(&mut lanes, FailureKind::ForgedReads, wrong_reads);
         }
@@ -56,7 +57,8 @@ impl<'a> Assessment<'a> {
 
     fn failed_request_bars(&self) -> Vec<Bar> {
         let mut bars = self.bursts(Suffering::Failed);
-        // An outage does not end merely because the next deadline has not passed yet.
+        // If requests are overdue and none counts as merely slow, they are part of the outage and
+        // have just not timed out yet. Extend its bar to the present.
         if let Some(last) = bars.last_mut()
             && self.current.requests.overdue > 0
             && self.overdue_period().is_none()
@@ -136,31 +138,35 @@ impl<'a> Assessment<'a> {
     }
 
     /// Returns the lane of the periods in which a service graph's levels were worse than before its
-    /// first fault. Past periods in which one of the `others` shows how requests suffered are left
-    /// out.
+    /// first fault. `others` are the lanes that have been built so far.
     fn degraded_lane(&self, others: &[FailureLane<'a>]) -> Option<FailureLane<'a>> {
         let levels = self.levels.as_ref()?;
         let current_class = self.current.failures.iter().find_map(|failure| match failure.kind {
             FailureKind::Degraded(class) => Some(class),
             _ => None,
         });
-
-        // Set the bar of an ongoing degradation aside, so that only the past ones are filtered.
-        let mut bars = self.degraded_bars(levels);
-        let current_bar = if current_class.is_some() { bars.pop() } else { None };
-        bars.retain(|bar| self.class_during(levels, *bar).is_some() && !is_covered(*bar, others));
-        let class = match current_class {
-            Some(class) => class,
-            None => self.class_during(levels, *bars.last()?)?,
+        // Show a past period only if requests suffered in it, and no other lane shows that.
+        let is_worth_showing =
+            |bar: &Bar| self.class_during(levels, *bar).is_some() && !is_covered(*bar, others);
+        let lane = |class, bars| Lane {
+            subject: Failure { kind: FailureKind::Degraded(class), is_over: true },
+            bars,
         };
 
-        // Put that bar back. An ongoing degradation without any bar is marked at the present.
-        if let Some(bar) = current_bar {
-            bars.push(bar);
-        } else if bars.is_empty() {
-            bars.push(Bar::at(self.now));
-        }
-        Some(Lane { subject: Failure { kind: FailureKind::Degraded(class), is_over: true }, bars })
+        let mut bars = self.degraded_bars(levels);
+        let Some(class) = current_class else {
+            // All periods are in the past, and the last one names the lane.
+            bars.retain(is_worth_showing);
+            let class = self.class_during(levels, *bars.last()?)?;
+            return Some(lane(class, bars));
+        };
+
+        // The last period is the current one, which is always shown. If none has been measured yet,
+        // mark the present.
+        let current_bar = bars.pop().unwrap_or(Bar::at(self.now));
+        bars.retain(is_worth_showing);
+        bars.push(current_bar);
+        Some(lane(class, bars))
     }
 
     fn degraded_bars(&self, levels: &Levels) -> Vec<Bar> {

@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 use super::findings::Episode;
 use super::requests::QUIET;
 use super::{Assessment, Levels, Requests, Scope, properties};
-use crate::lab::service_levels::{Indicator, Recovery, Stats};
+use crate::lab::service_levels::{Indicator, Stats};
 use crate::lab::session::request_log::Counts;
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::errors::integrity;
@@ -181,8 +181,8 @@ fn found_by_oracles<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'
     failures
 }
 
-/// Returns the failure that an episode reports, unless it is only an error or no longer current. An
-/// incorrect read is current if the last one, at `last_bad_read`, is not before `violations_since`.
+/// Returns the failure that an episode reports, unless it is only an error or no longer current.
+/// `last_bad_read` is the time of the run's last incorrect read.
 fn failure_of<'a>(
     run: &Assessment<'_>,
     episode: Episode<'a>,
@@ -190,17 +190,10 @@ fn failure_of<'a>(
     last_bad_read: Option<Instant>,
 ) -> Option<Failure<'a>> {
     let finding = episode.finding;
-    let has_ended = episode.ended.is_some();
-    let is_failure = match finding.grade {
-        Severity::Deviation => false,
-        // A corrupt value is an error until a client reads one.
-        Severity::Breach => last_bad_read.is_some() && properties::is(finding, &[&integrity::KIND]),
-        Severity::Stall => !run.is_error(finding),
-        Severity::Failure => true,
-    };
-    if !is_failure {
+    if !is_seen_by_clients(run, finding, last_bad_read.is_some()) {
         return None;
     }
+    let has_ended = episode.ended.is_some();
     if finding.grade == Severity::Stall {
         let kind = FailureKind::Stall(Cow::Borrowed(finding));
         return Some(Failure { kind, is_over: has_ended });
@@ -219,20 +212,34 @@ fn failure_of<'a>(
     // What remains is a single event, such as a stale read. The oracle reports only the first
     // incorrect read of each key, so take the time of the last from the request log.
     let last_seen = finding.at.max(last_bad_read.unwrap_or_default());
-    if last_seen < violations_since {
+    let is_from_earlier_fault = last_seen < violations_since;
+    if is_from_earlier_fault {
         return None;
     }
     Some(Failure { kind, is_over: run.are_all_faults_healed() && run.ago(last_seen) > QUIET })
 }
 
-/// Returns whether requests to a service graph have been slow or failed lately. Without a fault,
-/// any such request in the period counts. With a fault, none counts if requests failed even before
-/// it, because a failure is then no sign of the fault's effect.
+/// Returns whether a finding is about the service that clients get, and not only about internal
+/// state.
+fn is_seen_by_clients(run: &Assessment<'_>, finding: &Finding, has_bad_read: bool) -> bool {
+    match finding.grade {
+        // A tolerated error, such as a lagging replica.
+        Severity::Deviation => false,
+        // A violated invariant. Only a corrupt value becomes a failure, once a client reads one.
+        Severity::Breach => has_bad_read && properties::is(finding, &[&integrity::KIND]),
+        Severity::Stall => !run.is_error(finding),
+        Severity::Failure => true,
+    }
+}
+
+/// Returns whether requests to a service graph have been slow or failed lately.
 pub(super) fn fails_now(run: &Assessment<'_>, levels: &Levels, requests: &Requests) -> bool {
     let Some(last_bad) = requests.last_bad else { return false };
+    // Without a fault, any such request in the period counts.
     if run.faults.is_empty() {
         return true;
     }
+    // If requests failed even before the fault, another failure is no sign of the fault's effect.
     let failed_before_fault = levels.measured.overall().before.failed();
     failed_before_fault == 0 && run.ago(last_bad.at) <= QUIET
 }
@@ -242,7 +249,7 @@ pub(super) fn fails_now(run: &Assessment<'_>, levels: &Levels, requests: &Reques
 fn degradation(levels: &Levels, on_time: Span) -> Option<FailureClass> {
     let overall = levels.measured.overall();
     // With several faults, degradation that has ended may belong to an older one.
-    let was_degraded = levels.measured.faults.len() == 1 && overall.recovery > Recovery::Unaffected;
+    let was_degraded = levels.measured.faults.len() == 1 && overall.recovery.was_degraded();
     if !levels.is_degraded() && !was_degraded {
         return None;
     }

@@ -9,7 +9,7 @@
 
 use super::{Assessment, properties};
 use crate::lab::scenario::Expectation;
-use crate::lab::service_levels::{GroupServiceLevel, QueueLevel, Recovery, Status};
+use crate::lab::service_levels::{GroupServiceLevel, QueueLevel, Status};
 use crate::oracles::errors::gray_failure;
 use crate::oracles::failures::{available, windowed_slos};
 use crate::oracles::{Finding, Severity};
@@ -51,11 +51,17 @@ impl Grade {
             // A liveness violation that clients cannot see, such as replicas that stay different.
             Severity::Stall if run.is_error(finding) => Grade::Degraded,
             Severity::Stall => Grade::Stalled,
-            _ if finding.is_safety() => Grade::Unsafe,
-            _ if properties::is(finding, &[&available::KIND, &windowed_slos::SERVED]) => {
-                Grade::Unavailable
-            }
-            _ => Grade::Degraded,
+            Severity::Breach | Severity::Failure => Grade::of_violation(finding),
+        }
+    }
+
+    fn of_violation(finding: &Finding) -> Grade {
+        if finding.is_safety() {
+            Grade::Unsafe
+        } else if properties::is(finding, &[&available::KIND, &windowed_slos::SERVED]) {
+            Grade::Unavailable
+        } else {
+            Grade::Degraded
         }
     }
 }
@@ -102,15 +108,14 @@ impl Assessment<'_> {
         let Some(recorder) = self.session.service_levels() else { return Grade::Ok };
         let measured = recorder.levels(self.now);
 
-        // An outage may have too few requests for the success rate to be judged. If that rate was
-        // judged and held, only a few requests failed, and the grade must not contradict it.
+        // The oracle for the success rate can miss an outage that has too few requests, so check
+        // the groups here. But do not contradict that oracle if it says that the rate held.
         if measured.levels.iter().any(has_mostly_failed) && !self.has_success_rate_held() {
             return Grade::Unavailable;
         }
 
         let overall = measured.overall();
-        // Every `Recovery` above `Unaffected` means that a fault degraded some requests.
-        let is_degraded = overall.recovery > Recovery::Unaffected
+        let is_degraded = overall.recovery.was_degraded()
             || measured.queues.iter().any(QueueLevel::is_harmed)
             || overall.whole_run.failed() + overall.whole_run.partial > 0
             || (self.has_had_gray_failure() && self.has_had_late_response());
@@ -141,7 +146,7 @@ impl Assessment<'_> {
         problems.into_iter().flatten().collect()
     }
 
-    /// Returns the outage with which the run ends, if no request has met it.
+    /// Returns the outage with which the run ends, if no request has run into it.
     fn final_outage(&self) -> Option<Unobserved> {
         let is_leaderless =
             self.cluster.has_stable_leader(self.session) && self.cluster.leaders.is_empty();
@@ -149,11 +154,11 @@ impl Assessment<'_> {
             if is_leaderless { self.leaderless_since()? } else { self.quorum_lost_since()? };
 
         let on_time = self.session.scenario().bounds.on_time;
-        // A request has met the outage if it is still open, or if it finished at least `on_time`
-        // after the outage began.
-        let has_met_request =
+        // A request has run into the outage if it is still open, or if it finished at least
+        // `on_time` after the outage began.
+        let has_affected_request =
             self.current.requests.open > 0 || self.counts_since(since + on_time).total() > 0;
-        if has_met_request {
+        if has_affected_request {
             return None;
         }
         Some(if is_leaderless { Unobserved::NoLeader(since) } else { Unobserved::NoQuorum(since) })
@@ -197,10 +202,10 @@ impl Assessment<'_> {
         if repeats == 0 {
             return None;
         }
-        // Only a service graph has a `flow`. What it repeats is the processing of messages.
-        Some(match self.flow {
-            Some(_) => Unobserved::RepeatedMessages(repeats),
-            None => Unobserved::RepeatedWrites(repeats),
+        Some(if self.is_service_graph() {
+            Unobserved::RepeatedMessages(repeats)
+        } else {
+            Unobserved::RepeatedWrites(repeats)
         })
     }
 }

@@ -16,7 +16,7 @@ use super::{AssessedFault, Assessment, Voting, properties};
 use crate::lab::session::fault_log::StateChange;
 use crate::lab::session::request_log::Suffering;
 use crate::oracles::Finding;
-use crate::oracles::failures::windowed_slos::{SLOWDOWN_KIND, WHOLE, WINDOW};
+use crate::oracles::failures::windowed_slos::{SLOWDOWN_KIND, WHOLE as COMPLETE_RESPONSES, WINDOW};
 use crate::sim::{Address, Instant, ProcessState, Span};
 
 /// A period, with both of its ends. One that is still going on ends at the present.
@@ -79,16 +79,16 @@ impl Assessment<'_> {
     pub(super) fn onset(&self, finding: &Finding) -> Instant {
         let Some(start) = self.first_symptom(finding) else { return finding.at };
 
-        // If a fault was activated between the first symptom and the finding, date the problem from
-        // that fault in two cases: no fault had acted before, or the wait was not yet too long. A
-        // request that was already under way was not stuck until then.
+        // A request that began at 4.9 s was not stuck until the leader crashed at 5.0 s. So if a
+        // fault was activated after the first symptom, the problem may date from that fault.
         let activations = || self.faults.iter().filter_map(AssessedFault::activation_time);
         if let Some(activation) = activations().filter(|at| *at >= start).min()
             && activation <= finding.at
         {
-            let precedes_all_faults = activations().all(|at| at > start);
+            // It does unless an earlier fault had already delayed the request for too long.
+            let has_no_earlier_fault = activations().all(|at| at > start);
             let was_still_on_time = activation <= start + self.session.scenario().bounds.on_time;
-            if precedes_all_faults || was_still_on_time {
+            if has_no_earlier_fault || was_still_on_time {
                 return activation;
             }
         }
@@ -101,17 +101,15 @@ impl Assessment<'_> {
         if properties::is_wait(finding) {
             return Some(self.session.record(*finding.evidence.first()?)?.at);
         }
-        // Two rates have a first symptom. For slow responses it is the first that is late, and for
-        // complete responses (`WHOLE`) it is the first partial one, which needs no latency limit.
-        let latency_limit = if properties::is(finding, &[&SLOWDOWN_KIND]) {
-            Some(self.session.scenario().bounds.on_time)
-        } else if properties::is(finding, &[&WHOLE]) {
-            None
-        } else {
-            return None;
-        };
+        let measured = &self.levels.as_ref()?.measured;
         let window = Instant(finding.at.0.saturating_sub(WINDOW.0))..finding.at;
-        self.levels.as_ref()?.measured.first_degraded(window, latency_limit)
+        if properties::is(finding, &[&SLOWDOWN_KIND]) {
+            measured.first_late_response(window, self.session.scenario().bounds.on_time)
+        } else if properties::is(finding, &[&COMPLETE_RESPONSES]) {
+            measured.first_partial_response(window)
+        } else {
+            None
+        }
     }
 
     /// Lists the periods in which fewer voters were running than a write needs.

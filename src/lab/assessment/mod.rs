@@ -22,16 +22,18 @@ mod abort;
 mod cluster;
 mod effect;
 mod error_lanes;
+mod error_priority;
 mod errors;
 mod evidence;
 mod failure_lanes;
 mod failures;
+mod fault_change;
 mod faults;
 mod findings;
 #[cfg(any(test, feature = "terminal"))]
 mod grade;
 mod lanes;
-mod occasion;
+mod outages;
 pub(crate) mod properties;
 mod requests;
 mod service_levels;
@@ -40,15 +42,16 @@ mod state;
 pub(crate) use crate::lab::session::backlogs::BACKLOG_MIN;
 pub(crate) use cluster::{Cluster, Voting, leaders};
 pub(crate) use effect::{FaultEffect, corrupts_state};
-pub(crate) use errors::{Error, ErrorKind, Outage};
+pub(crate) use errors::{Error, ErrorKind};
 pub(crate) use evidence::Evidence;
 pub(crate) use failures::{Failure, FailureKind};
+pub(crate) use fault_change::FaultChange;
 pub(crate) use faults::AssessedFault;
 use findings::Findings;
 #[cfg(any(test, feature = "terminal"))]
 pub(crate) use grade::{Grade, Unobserved};
 pub(crate) use lanes::{Bar, Lane};
-pub(crate) use occasion::FaultChange;
+pub(crate) use outages::Outage;
 pub(crate) use requests::{Requests, WAITING_MIN};
 pub(crate) use service_levels::Levels;
 pub(crate) use state::{State, Symptom, TOLERATED_AFTER};
@@ -138,6 +141,11 @@ impl<'a> Assessment<'a> {
         Period { requests, errors, failures }
     }
 
+    /// Returns whether the scenario is a graph of services that call each other, and not a cluster.
+    const fn is_service_graph(&self) -> bool {
+        self.flow.is_some()
+    }
+
     /// Returns the fault that is being assessed: the one that was last injected or repaired. If the
     /// run has no [`FaultChange`], it is the newest unhealed fault, or else the newest.
     pub(crate) fn fault(&self) -> Option<&AssessedFault> {
@@ -171,8 +179,9 @@ impl<'a> Assessment<'a> {
         })
     }
 
-    /// Returns the newest unhealed fault. One that stays latent is skipped in favour of an older
-    /// one, except in a lesson, whose text is about the fault that it has just injected.
+    /// Returns the newest unhealed fault, but prefers one that has had an effect. For example, if
+    /// n1 crashes and a later bit flip stays latent, this returns the crash. A lesson always gets
+    /// the newest, because its text is about the fault that it has just injected.
     pub(crate) fn active_fault(&self) -> Option<&AssessedFault> {
         let newest = self.unhealed_faults().next_back()?;
         if self.session.is_in_lesson() {
@@ -229,14 +238,14 @@ impl<'a> Assessment<'a> {
             return true;
         }
         let mut gray_faults = self.faults.iter().filter(|fault| fault.is_gray());
-        match finding.subject {
-            // In a cluster, the gray fault must be on the reported node. In a service graph, any
-            // gray fault will do.
-            Subject::Node(node) if self.flow.is_none() => {
-                gray_faults.any(|fault| fault.targets.contains(&node))
-            }
-            _ => gray_faults.next().is_some(),
+        // In a cluster, the gray fault must be on the reported node.
+        if let Subject::Node(node) = finding.subject
+            && !self.is_service_graph()
+        {
+            return gray_faults.any(|fault| fault.targets.contains(&node));
         }
+        // Otherwise any gray fault will do.
+        gray_faults.next().is_some()
     }
 
     /// Returns whether a finding only says that replicas differ, which quorums hide from clients.
@@ -278,7 +287,8 @@ impl<'a> Assessment<'a> {
         if let Some(violation) = self.violation() {
             return Some(violation);
         }
-        // The retry that repeats a write is often slow too, which matters less.
+        // A write that was applied twice was retried, so it is often slow too. Explain the
+        // repetition, and not the one slow request.
         if self.has_at_most_one_slow_request()
             && let Some(repeat) = self.error_findings().find(|finding| finding.is_repeated_work())
         {
@@ -312,8 +322,8 @@ impl<'a> Assessment<'a> {
         }
 
         // A stall that goes on is current, however long ago it began.
-        let is_ongoing_stall = finding.grade == Severity::Stall
-            && self.session.panel().stands(finding.property, finding.subject);
+        let is_active = || self.session.panel().stands(finding.property, finding.subject);
+        let is_ongoing_stall = finding.grade == Severity::Stall && is_active();
         is_ongoing_stall.then_some(finding)
     }
 

@@ -65,13 +65,14 @@ pub(crate) fn is_bad_read(finding: &Finding) -> bool {
 
 /// Returns whether healing the fault cannot undo the damage, as with a lost write.
 pub(super) fn is_permanent(finding: &Finding) -> bool {
+    if finding.grade == Severity::Failure {
+        // Later reads can be correct again, and a rate can recover.
+        let can_pass = is_bad_read(finding) || is_rate(finding);
+        return finding.is_safety() && !can_pass;
+    }
     // Conflicting decisions are final. `AC1` says that all participants of a transaction reach the
     // same decision.
-    let decisions = [&agreement::KIND, &state_machine_safety::KIND, outcomes::AC1_PROPERTY.kind];
-    match finding.grade {
-        Severity::Failure => finding.is_safety() && !is_bad_read(finding) && !is_rate(finding),
-        _ => is(finding, &decisions),
-    }
+    is(finding, &[&agreement::KIND, &state_machine_safety::KIND, outcomes::AC1_PROPERTY.kind])
 }
 
 /// Returns whether nodes hold different entries at the same log index.
@@ -90,31 +91,42 @@ pub(crate) fn is_no_leader(finding: &Finding) -> bool {
     is(finding, &[&no_leader::KIND])
 }
 
-/// The least importance of an error that outranks the immediate effect of the fault.
-const SERIOUS: u8 = 5;
-
-pub(super) fn is_serious(finding: &Finding) -> bool {
-    importance(finding) >= SERIOUS
+/// How much an error reveals about the run, least first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Importance {
+    Other,
+    /// A false suspicion or a false alarm.
+    DetectorMistake,
+    GrayFailure,
+    /// A node is overloaded, impaired, or in doubt about a transaction.
+    BlockedNode,
+    /// There is no leader or there are two, or the operators are locked out.
+    LostControl,
+    StaleLeaderOrRepeatedWork,
+    ViolatedInvariant,
 }
 
-/// Returns how much an error reveals about the run. Higher is more important, and only the order of
-/// the numbers matters. A `Breach` is a violated safety invariant.
-pub(super) fn importance(finding: &Finding) -> u8 {
-    let leadership = [&no_leader::KIND, &two_leaders::KIND];
+/// Returns whether an error matters more than the immediate effect of the fault.
+pub(super) fn is_serious(finding: &Finding) -> bool {
+    importance(finding) >= Importance::BlockedNode
+}
+
+pub(super) fn importance(finding: &Finding) -> Importance {
+    let lost_control = [&no_leader::KIND, &two_leaders::KIND, &operators_locked_out::KIND];
     let blocked = [&overloaded::KIND, in_doubt::IN_DOUBT_PROPERTY.kind, &impaired_service::KIND];
     if finding.grade == Severity::Breach {
-        9
+        Importance::ViolatedInvariant
     } else if is(finding, &[&stale_leader::KIND]) || finding.is_repeated_work() {
-        8
-    } else if is(finding, &leadership) || is(finding, &[&operators_locked_out::KIND]) {
-        7
+        Importance::StaleLeaderOrRepeatedWork
+    } else if is(finding, &lost_control) {
+        Importance::LostControl
     } else if is(finding, &blocked) {
-        SERIOUS
+        Importance::BlockedNode
     } else if is(finding, &[&gray_failure::KIND]) {
-        4
+        Importance::GrayFailure
     } else if is(finding, &[&false_suspicion::KIND, &false_alarm::KIND]) {
-        3
+        Importance::DetectorMistake
     } else {
-        2
+        Importance::Other
     }
 }

@@ -49,8 +49,7 @@ impl Levels {
         if !has_unaffected_group {
             return overall;
         }
-        let harmed =
-            self.measured.breakdown().filter(|group| group.recovery > Recovery::Unaffected);
+        let harmed = self.measured.breakdown().filter(|group| group.recovery.was_degraded());
         harmed.max_by_key(|group| Levels::impact_key(group)).unwrap_or(overall)
     }
 

@@ -4,9 +4,7 @@
 //! applies decides. Each rule is a function below.
 //!
 //! The rules read the run's *errors* (incorrect internal states), its *failures* (incorrect
-//! service) and the oracles' *findings* behind them. A finding's *headline* is its status text,
-//! such as `STALE READ`, which has a group and a rank. `run.levels` and `run.flow` are the service
-//! levels and the traffic of a service graph.
+//! service) and the *findings* behind them, which are the reports of the property checkers.
 
 use super::failures::fails_now;
 use super::{
@@ -162,9 +160,7 @@ fn leadership<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     }
     // The nodes that consider themselves leader are sorted by epoch, the highest first.
     match run.cluster.leaders[..] {
-        [] if !run.cluster.awaits_leader => None,
-        [] if is_awaiting_first_election(run) => Some(State::Starting),
-        [] => Some(State::NoLeader),
+        [] => without_leader(run),
         [_] => None,
         [(new, newest), .., (old, oldest)] if newest.epoch > oldest.epoch => {
             Some(State::StaleLeader { old, new })
@@ -173,13 +169,21 @@ fn leadership<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     }
 }
 
+fn without_leader<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
+    if !run.cluster.awaits_leader {
+        return None;
+    }
+    Some(if is_awaiting_first_election(run) { State::Starting } else { State::NoLeader })
+}
+
 /// Returns whether there has been no leader yet, and nothing has gone wrong.
 fn is_awaiting_first_election(run: &Assessment<'_>) -> bool {
     let has_had_leader = run.session.panel().truth().last_led().is_some();
     !has_had_leader && run.faults.is_empty() && run.failure().is_none()
 }
 
-/// Returns the most serious ongoing error or failure whose headline is in `group`.
+/// Returns the most serious ongoing error or failure whose headline is in `group`. A *headline* is
+/// a finding's status text, such as `STALE READ`.
 fn ongoing<'a>(run: &Assessment<'a>, group: HeadlineGroup) -> Option<State<'a>> {
     let findings = ongoing_findings(run)
         .filter(|finding| is_notable(run, finding))
@@ -223,22 +227,31 @@ fn state_of_finding<'a>(run: &Assessment<'_>, finding: &'a Finding) -> State<'a>
 /// Returns whether most requests to a service graph succeed again after an outage.
 fn is_served_again(run: &Assessment<'_>) -> bool {
     // The outage is not over while one group of requests is degraded and another is unaffected.
-    let degraded = run.levels.as_ref().filter(|levels| levels.is_degraded());
-    if degraded.is_some_and(|levels| levels.worst().group != RequestGroup::All) {
+    if let Some(levels) = &run.levels
+        && levels.is_degraded()
+        && levels.worst().group != RequestGroup::All
+    {
         return false;
     }
 
+    // The current request rates of each group of clients.
     let sources = || run.flow.iter().flat_map(|flow| flow.visits.values());
+
+    // After a repair, a few failures are allowed.
     let do_most_succeed =
         sources().all(|source| source.served > 0.0 && source.bad_percent() < OUTAGE_PERCENT_MIN);
+    if run.are_all_faults_healed() && do_most_succeed {
+        return true;
+    }
+
+    // Otherwise every request must succeed, and the service levels must be back to normal.
+    let is_degraded = run.levels.as_ref().is_some_and(Levels::is_degraded);
     let do_all_succeed =
         sources().all(|source| source.lost <= 0.0) && sources().any(|source| source.served > 0.0);
-    // After a repair, a few failures are allowed. Otherwise every request must succeed, and the
-    // service levels must be back to normal.
-    (run.are_all_faults_healed() && do_most_succeed) || (degraded.is_none() && do_all_succeed)
+    do_all_succeed && !is_degraded
 }
 
-/// Judges a run without service levels by its requests.
+/// Judges a run by its requests, if it has no measured service levels as a service graph does.
 fn failing_requests<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     let requests = &run.current.requests;
     let time_since = |at: Option<Instant>| run.ago(at.unwrap_or(Instant::ZERO));

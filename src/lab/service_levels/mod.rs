@@ -228,21 +228,23 @@ impl ServiceLevels {
         &self.requests[first..end.max(first)]
     }
 
-    /// Returns when a request that started in `period`, and not before the faults, was first seen
-    /// to be degraded. With an `slo`, that means exceeding it. Without one, it means a partial
-    /// response.
-    pub(crate) fn first_degraded(
-        &self,
-        period: Range<Instant>,
-        slo: Option<Span>,
-    ) -> Option<Instant> {
-        let mut requests =
-            self.started_in(period).iter().filter(|request| request.phase != Phase::Before);
-        if let Some(slo) = slo {
-            let late = requests.find(|request| request.latency > slo)?;
-            return Some(late.start + slo);
-        }
-        let partial = requests.find(|request| request.state == State::Partial)?;
+    /// Iterates over the requests that started in `period`, except those from before the faults.
+    fn started_since_faults(&self, period: Range<Instant>) -> impl Iterator<Item = &Request> {
+        self.started_in(period).iter().filter(|request| request.phase != Phase::Before)
+    }
+
+    /// Finds the first request in `period` that took longer than `slo`, and returns when it became
+    /// late. Requests from before the faults do not count.
+    pub(crate) fn first_late_response(&self, period: Range<Instant>, slo: Span) -> Option<Instant> {
+        let late = self.started_since_faults(period).find(|request| request.latency > slo)?;
+        Some(late.start + slo)
+    }
+
+    /// Finds the first request in `period` that got a partial response, and returns when it did.
+    /// Requests from before the faults do not count.
+    pub(crate) fn first_partial_response(&self, period: Range<Instant>) -> Option<Instant> {
+        let partial =
+            self.started_since_faults(period).find(|request| request.state == State::Partial)?;
         Some(partial.start + partial.latency)
     }
 

@@ -47,6 +47,11 @@ pub(crate) enum Recovery {
 }
 
 impl Recovery {
+    /// Returns whether the faults degraded requests, even if those have recovered since.
+    pub(crate) const fn was_degraded(self) -> bool {
+        !matches!(self, Recovery::Unknown | Recovery::Unaffected)
+    }
+
     /// Returns whether the faults degraded requests, and no recovery has been seen since.
     pub(crate) const fn is_outstanding(self) -> bool {
         matches!(self, Recovery::Unconfirmed | Recovery::NotRecovered)
@@ -128,6 +133,15 @@ fn is_down(requests: &[&Request]) -> bool {
     last.len() >= FAILURES_MIN && last.iter().all(|request| request.is_failure())
 }
 
+/// The end of a stream's degraded requests.
+#[derive(Clone, Copy)]
+struct Degradation {
+    /// The index of the last degraded request.
+    last: usize,
+    /// The number of later successes that shows a recovery, and not just a lull.
+    streak: usize,
+}
+
 /// What the requests of one stream are judged against.
 struct Stream<'a> {
     baseline: Baseline,
@@ -137,11 +151,11 @@ struct Stream<'a> {
 impl Stream<'_> {
     /// Measures the recovery from each fault period, and keeps the worst in `result`.
     fn measure(&self, requests: &[&Request], result: &mut StreamRecovery) {
-        // The requests since the last recovery. They span several periods if a fault begins too
-        // soon.
+        // If a fault begins before the stream has recovered from the previous one, the requests of
+        // both periods are judged together. These are the requests since the last recovery.
         let mut unresolved: Vec<&Request> = Vec::new();
-        // The end of the first of those periods that the degradation outlasted.
-        let mut outlasted: Option<Instant> = None;
+        // The end of the first of those periods after which requests were still degraded.
+        let mut outlasted_fault_end: Option<Instant> = None;
 
         let by_period = self.group_by_period(requests);
         for (index, period_requests) in by_period.iter().enumerate() {
@@ -149,33 +163,39 @@ impl Stream<'_> {
             unresolved.extend(period_requests);
             unresolved.sort_by_key(|request| request.start);
 
-            // Find the last degraded request. At the end of the run, a few failures are enough.
-            let degraded = self.baseline.find_degraded(&unresolved);
-            let outage = if is_final { self.baseline.find_final_outage(&unresolved) } else { None };
-            let recovery = if let Some(last) = degraded.last.max(outage) {
-                let Request { start, period, .. } = *unresolved[last];
-                result.degraded_until[period] = result.degraded_until[period].max(Some(start));
-
-                let streak = degraded.normal_streak_needed();
-                let recovery = self.classify(&unresolved, last, streak, is_final);
-                if recovery.is_outstanding() && !is_final {
-                    // Judge these requests again, together with those of the next period.
-                    outlasted = outlasted.or(self.faults[period].end.filter(|end| *end <= start));
-                    continue;
-                }
-                // If the degradation outlasted an earlier fault, count from the end of that fault.
-                match outlasted {
-                    Some(end) => recovery.max(Recovery::AfterFault(start.since(end))),
-                    None => recovery,
-                }
-            } else {
-                self.without_degradation(&unresolved)
+            let Some(degradation) = self.find_degradation(&unresolved, is_final) else {
+                result.recovery = result.recovery.max(self.without_degradation(&unresolved));
+                unresolved.clear();
+                outlasted_fault_end = None;
+                continue;
             };
+            let Request { start, period, .. } = *unresolved[degradation.last];
+            result.degraded_until[period] = result.degraded_until[period].max(Some(start));
+
+            let recovery = self.classify(&unresolved, degradation, is_final);
+            if recovery.is_outstanding() && !is_final {
+                // Judge these requests again, together with those of the next period.
+                let fault_end = self.faults[period].end.filter(|end| *end <= start);
+                outlasted_fault_end = outlasted_fault_end.or(fault_end);
+                continue;
+            }
 
             result.recovery = result.recovery.max(recovery);
+            // If the degradation outlasted an earlier fault, also count from the end of that fault.
+            if let Some(end) = outlasted_fault_end.take() {
+                result.recovery = result.recovery.max(Recovery::AfterFault(start.since(end)));
+            }
             unresolved.clear();
-            outlasted = None;
         }
+    }
+
+    /// Finds where the degraded requests end, if there are any. `is_final` says that no later fault
+    /// period has requests. A few failures at the very end then count as degraded too.
+    fn find_degradation(&self, requests: &[&Request], is_final: bool) -> Option<Degradation> {
+        let degraded = self.baseline.find_degraded(requests);
+        let outage = if is_final { self.baseline.find_final_outage(requests) } else { None };
+        let last = degraded.last.max(outage)?;
+        Some(Degradation { last, streak: degraded.normal_streak_needed() })
     }
 
     /// Returns the requests of each fault period, up to the last period that has any.
@@ -200,16 +220,15 @@ impl Stream<'_> {
         }
     }
 
-    /// Determines whether and when `requests` recovered. `last` is the index of the last degraded
-    /// one, and `streak` the number of successes that rules out a lull in the degradation.
-    /// `is_final` says that no later fault period has requests.
+    /// Determines whether and when `requests` recovered from a degradation. `is_final` says that no
+    /// later fault period has requests.
     fn classify(
         &self,
         requests: &[&Request],
-        last: usize,
-        streak: usize,
+        degradation: Degradation,
         is_final: bool,
     ) -> Recovery {
+        let Degradation { last, streak } = degradation;
         let degraded_until = requests[last].start;
         let period = self.faults[requests[last].period];
         let later = self.baseline.decided(requests).get(last + 1..).unwrap_or_default();
@@ -225,8 +244,9 @@ impl Stream<'_> {
         }
         let Some(fault_end) = period.end else { return Recovery::NotRecovered };
 
-        // Require the whole streak only if the degradation outlasted its fault, and no later period
-        // would show that it goes on. Otherwise `PROBATION` successes are always enough.
+        // The fault has ended, so `PROBATION` successes are normally enough. Require the whole
+        // streak if requests were degraded even after the fault, and the run has no later fault
+        // period in which a relapse would show.
         let has_outlasted_fault = fault_end <= degraded_until;
         let needed = if is_final && has_outlasted_fault { streak } else { streak.min(PROBATION) };
         if successes_after_fault >= SUCCESSES_MIN && all_successes >= needed {

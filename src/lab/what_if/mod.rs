@@ -2,7 +2,9 @@
 //! mechanisms that concern its faults.
 
 pub(crate) mod dial;
+mod fault_bound;
 pub(crate) mod numbers;
+mod prerequisites;
 pub(crate) mod relevance;
 pub(crate) mod settings;
 #[cfg(test)]

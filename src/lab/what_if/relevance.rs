@@ -1,21 +1,19 @@
-//! Decides which changes to a scenario could help against a fault, and which have nothing to act
-//! on.
+//! Decides which changes to a scenario could help against a fault. For example, checksums could
+//! help against a bit flip on disk, but not against a crash.
 //!
 //! This only orders the what-if menu. Whether a change does help is shown by rerunning with it.
-//! A *switch* turns one fault-tolerance mechanism on or off, and a protocol's *bound* is the number
-//! of faulty nodes that it tolerates.
 //!
-//! [`is_defence`] judges a change. A switch is judged by its name, in the `helps_*` tables: each
-//! arm gives the faults that the mechanism is meant for. The catalogue in `mechanisms` describes
-//! them.
+//! [`is_defence`] judges a change. A *switch* turns one fault-tolerance mechanism on or off. It is
+//! judged by its name, in the `helps_*` tables: each arm gives the faults that the mechanism is
+//! meant for. The catalogue in `mechanisms` describes them.
 
-use std::collections::BTreeSet;
-
+use super::fault_bound::{Faulty, brings_within_bound};
+pub(crate) use super::prerequisites::{Prerequisite, missing_prerequisite};
 use crate::faults::{Cut, Effect, FaultSpec, Target};
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect};
 use crate::lab::scenario::overrides;
-use crate::lab::session::scenario_variant::{largest_domain, quorums_intersect};
-use crate::lab::{Change, Scenario, Session};
+use crate::lab::session::scenario_variant::quorums_intersect;
+use crate::lab::{Change, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::sim::kernel::faults::disk_writes::PATIENCE;
 use crate::sim::{Address, CorruptionSite, CrashDurability, ProcessState};
@@ -28,30 +26,6 @@ const ANOMALY_MONITOR: &str = "monitors = [(probe: Anomaly)]";
 
 /// The coordinator in two-phase and three-phase commit.
 const COORDINATOR: Address = Address::Node(1);
-
-/// The kind of fault without which a mechanism does nothing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Prerequisite {
-    CorruptData,
-    ClockJump,
-    Forgery,
-}
-
-impl Prerequisite {
-    fn is_met_by(self, fault: &FaultSpec) -> bool {
-        let effect = FaultEffect::from_fault(fault.inner());
-        match self {
-            Prerequisite::CorruptData => effect == FaultEffect::CorruptData,
-            Prerequisite::ClockJump => effect == FaultEffect::WrongClock,
-            Prerequisite::Forgery => matches!(
-                effect,
-                FaultEffect::FalseMessages
-                    | FaultEffect::ConflictingMessages
-                    | FaultEffect::CorruptData
-            ),
-        }
-    }
-}
 
 /// Returns whether a change to the run's `scenario` could help against one of `faults`.
 pub(crate) fn is_defence(
@@ -67,30 +41,43 @@ pub(crate) fn is_defence(
         Change::Switch { switch, on: false } => {
             faults.iter().any(|fault| helps_when_off(switch, fault, run))
         }
-        // Quorums that do not intersect let both sides of a partition proceed.
-        Change::Majorities if !quorums_intersect(scenario) => {
-            faults.iter().any(|fault| fault.is_partition())
+        Change::Majorities => {
+            if quorums_intersect(scenario) {
+                tolerates_faults_after(change, faults, scenario)
+            } else {
+                // Quorums that do not intersect let both sides of a partition proceed.
+                faults.iter().any(|fault| fault.is_partition())
+            }
         }
+        Change::Spread | Change::Nodes(_) => tolerates_faults_after(change, faults, scenario),
         Change::Algorithm("three-phase-commit") => {
             faults.iter().any(|fault| blocks_two_phase_commit(fault, run, scenario))
         }
-        // Consider PBFT only in place of a protocol that is checked for linearizability.
-        Change::Algorithm("pbft") if scenario.protocol.entry().judged.contains(&"linearizable") => {
-            let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
-            let Some(changed) = change.apply(&without_switches) else { return false };
-            brings_within_bound(Faulty::Byzantine, faults, scenario, &changed)
-        }
+        Change::Algorithm("pbft") => pbft_would_help(change, faults, scenario),
         Change::Algorithm(_) => false,
-        // Quorum sizes, spreading over zones and the number of nodes change what is tolerated.
-        Change::Majorities | Change::Spread | Change::Nodes(_) => {
-            let Some(changed) = change.apply(scenario) else { return false };
-            brings_within_bound(Faulty::Down, faults, scenario, &changed)
-                || brings_within_bound(Faulty::Byzantine, faults, scenario, &changed)
-        }
         Change::Setting(text) => {
             faults.iter().any(|fault| concerns_faulty_service(text, fault, scenario))
         }
     }
+}
+
+/// Returns whether a change of the quorums, the zones or the number of nodes makes the scenario
+/// tolerate faults that it did not.
+fn tolerates_faults_after(change: &Change, faults: &[&AssessedFault], scenario: &Scenario) -> bool {
+    let Some(changed) = change.apply(scenario) else { return false };
+    brings_within_bound(Faulty::Down, faults, scenario, &changed)
+        || brings_within_bound(Faulty::Byzantine, faults, scenario, &changed)
+}
+
+/// Returns whether the change to PBFT makes the scenario tolerate its Byzantine nodes.
+fn pbft_would_help(to_pbft: &Change, faults: &[&AssessedFault], scenario: &Scenario) -> bool {
+    // Consider PBFT only in place of a protocol that is checked for linearizability.
+    if !scenario.protocol.entry().judged.contains(&"linearizable") {
+        return false;
+    }
+    let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
+    let Some(changed) = to_pbft.apply(&without_switches) else { return false };
+    brings_within_bound(Faulty::Byzantine, faults, scenario, &changed)
 }
 
 /// Returns whether a fault crashes the coordinator of two-phase commit, and leaves some node
@@ -116,62 +103,6 @@ fn hits_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
     run.is_on_leader(fault)
         || matches!(fault.fault.spec.target(), Some(Target::Leader | Target::NextLeader))
         || (has_coordinator && fault.targets.contains(&COORDINATOR))
-}
-
-/// The two kinds of node that a protocol's bound counts.
-#[derive(Clone, Copy)]
-enum Faulty {
-    Down,
-    Byzantine,
-}
-
-impl Faulty {
-    fn is_due_to(self, fault: &AssessedFault) -> bool {
-        match self {
-            Faulty::Down => fault.effect == FaultEffect::NodesDown,
-            Faulty::Byzantine => matches!(
-                fault.effect,
-                FaultEffect::ConflictingMessages | FaultEffect::FalseMessages
-            ),
-        }
-    }
-
-    fn tolerated(self, scenario: &Scenario) -> usize {
-        let bound = scenario.bound();
-        usize::from(match self {
-            Faulty::Down => bound.down,
-            Faulty::Byzantine => bound.liars,
-        })
-    }
-}
-
-/// Returns whether the faults affect more nodes than the `original` scenario tolerates, but not
-/// more than the `changed` one does.
-fn brings_within_bound(
-    kind: Faulty,
-    faults: &[&AssessedFault],
-    original: &Scenario,
-    changed: &Scenario,
-) -> bool {
-    // Count the faulty nodes twice: as they are, and as they would be after the change, which may
-    // place them differently in the failure domains (such as zones).
-    let mut all_targets = BTreeSet::new();
-    let mut individual_targets = BTreeSet::new();
-    let mut lost_with_domains = 0;
-    for fault in faults.iter().filter(|fault| kind.is_due_to(fault)) {
-        all_targets.extend(fault.targets.iter().copied());
-        match fault.fault.spec.inner() {
-            // A placement is a defence only if it survives the loss of its largest domain.
-            FaultSpec::Correlated { domain, .. } => {
-                lost_with_domains += largest_domain(changed, *domain);
-            }
-            // A fault on all nodes would hit any added nodes too.
-            spec if spec.target() == Some(&Target::All) => return false,
-            _ => individual_targets.extend(fault.targets.iter().copied()),
-        }
-    }
-    let faulty_after_change = lost_with_domains + individual_targets.len();
-    all_targets.len() > kind.tolerated(original) && faulty_after_change <= kind.tolerated(changed)
 }
 
 /// Returns whether a fault has what the switch acts on, according to the mechanisms' catalogue.
@@ -226,13 +157,14 @@ fn helps_leadership(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -
     let is_partial_partition = matches!(spec, FaultSpec::Partition { kind: Cut::Partial, .. });
     match switch {
         // Pre-vote stops a node that misses the leader's heartbeats from deposing the leader. Each
-        // arm is a way to miss them, and the last is a follower whose clock drifts.
+        // arm is a way to miss them.
         "pre_vote" => match fault.effect {
             FaultEffect::LostOutbound => on_leader,
             FaultEffect::LostInbound | FaultEffect::LostBothWays | FaultEffect::Paused => {
                 on_follower || is_partial_partition
             }
             FaultEffect::DelayedMessages => true,
+            // A follower whose clock drifts can time out before a heartbeat is due.
             _ => on_follower && matches!(spec, FaultSpec::ClockDrift { .. }),
         },
         // A leader that no longer hears from a quorum steps down.
@@ -272,10 +204,10 @@ fn helps_data(switch: &str, fault: &AssessedFault, run: &Assessment<'_>) -> bool
         ),
         "checksum" => matches!(spec, FaultSpec::FlipBit { place: Disk | Transit, .. }),
         "scrub" => matches!(spec, FaultSpec::FlipBit { place: Disk, .. }),
-        "update_signatures" if matches!(spec, FaultSpec::FlipBit { .. }) => true,
-        "signatures" | "update_signatures" | "incarnation_signatures" => {
-            Faulty::Byzantine.is_due_to(fault)
+        "update_signatures" => {
+            matches!(spec, FaultSpec::FlipBit { .. }) || Faulty::Byzantine.is_due_to(fault)
         }
+        "signatures" | "incarnation_signatures" => Faulty::Byzantine.is_due_to(fault),
         _ => false,
     }
 }
@@ -367,7 +299,7 @@ fn concerns_faulty_service(text: &str, fault: &AssessedFault, scenario: &Scenari
 fn better_monitor(probe: Probe, fault: &AssessedFault, scenario: &Scenario) -> Option<Change> {
     let has_one = scenario.monitors.iter().any(|monitor| monitor.probe == probe);
     let is_wanted =
-        detects(probe, fault.fault.spec.inner()) && !has_one && scenario.services().is_none();
+        detects(probe, fault.fault.spec.inner()) && !has_one && !scenario.is_service_graph();
     let setting = if probe == Probe::Deep { DEEP_MONITOR } else { ANOMALY_MONITOR };
     is_wanted.then(|| Change::Setting(setting.to_owned()))
 }
@@ -387,21 +319,4 @@ pub(crate) fn monitors_against(
         }
     }
     rows
-}
-
-/// Returns the fault that a mechanism needs, if the run neither has nor schedules one.
-pub(crate) fn missing_prerequisite(change: &Change, session: &Session) -> Option<Prerequisite> {
-    let Change::Switch { switch, .. } = change else { return None };
-    let prerequisite = match *switch {
-        "checksum" | "scrub" => Prerequisite::CorruptData,
-        "monotonic_clock" => Prerequisite::ClockJump,
-        "update_signatures" | "incarnation_signatures" => Prerequisite::Forgery,
-        _ => return None,
-    };
-
-    let injected = session.at_end().faults();
-    let scheduled = &session.scenario().faults;
-    let is_met = injected.iter().any(|(fault, _)| prerequisite.is_met_by(&fault.spec))
-        || scheduled.iter().any(|planned| prerequisite.is_met_by(&planned.fault));
-    if is_met { None } else { Some(prerequisite) }
 }

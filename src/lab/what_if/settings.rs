@@ -155,7 +155,7 @@ struct Collector<'a> {
 
 impl Collector<'_> {
     fn add_scenario(&mut self, scenario: &Scenario, is_custom: bool) {
-        let is_graph = scenario.services().is_some();
+        let is_graph = scenario.is_service_graph();
         for NamedValue { name: field, value: at } in self.tokens.fields(0) {
             match field.as_str() {
                 // List services and protocol options without a prefix, as in `election_timeout`.

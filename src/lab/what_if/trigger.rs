@@ -119,7 +119,7 @@ fn try_inject(run: &mut Session, fault: FaultSpec) -> bool {
 /// Stops the clock, carries out a command of manual mode, and starts the clock again. Returns false
 /// for a service graph, and for a command that is invalid or would do nothing.
 fn try_manually(run: &mut Session, command: &Sentence) -> bool {
-    if run.scenario().services().is_some() {
+    if run.scenario().is_service_graph() {
         return false;
     }
     run.apply(RunCommand::say(&Sentence::StopClock));
