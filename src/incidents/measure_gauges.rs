@@ -92,9 +92,10 @@ impl IncidentRun {
 
     /// Finds the sample at which each step occurs.
     ///
-    /// A fault that the user injects can meet a step's condition for a reason that the step's text
-    /// does not describe. From the first such fault on, a step of the cascade therefore also needs
-    /// the causes that the file states for it.
+    /// A fault that the user injects can meet a step's condition for the wrong reason. For example,
+    /// a step that blames an outage on a failover must not appear because the user has crashed the
+    /// service. So from the user's first fault on, a step of the cascade also needs the causes that
+    /// the file states for it.
     fn find_steps(&mut self) {
         let first_user_fault = self.first_user_fault();
         for step in self.incident.steps() {

@@ -1,19 +1,18 @@
 //! Plays an incident as a story: pauses at every sentence, and fast-forwards between sentences.
 //!
-//! The run has one sample per simulated second, and a *step* is an event of its timeline. A *stop*
-//! is the position at which one sentence is shown. The story has an opening, a tour of the healthy
-//! system, and then a sentence for each step. An *aside* is a sentence that follows the opening
-//! (the tour) or a step (its `meanwhile` texts):
+//! The story has an opening, a tour of the healthy system, and then a sentence for each *step*
+//! (event of the timeline). A step may have further sentences, its `meanwhile` texts. A *stop* is
+//! the position at which one sentence is shown, and two counters identify it:
 //!
 //! ```text
-//! sentence     opening   tour 1   tour 2   step A   meanwhile   step B
-//! steps_told      0        0        0        1          1         2
-//! asides          0        1        2        0          1         0
+//! sentence          opening   tour 1   tour 2   step A   meanwhile   step B
+//! steps_told           0        0        0        1          1         2
+//! extra_sentences      0        1        2        0          1         0
 //! ```
 //!
 //! The file's sentences describe only the baseline, which is the run without changes. The parameter
-//! `is_narrated` says whether to use them. If it is false, the story has no asides, and shows only
-//! the title of each step that the baseline has too.
+//! `is_narrated` says whether to use them. If it is false, the story has no extra sentences, and
+//! shows only the title of each step that the baseline has too.
 
 use super::{IncidentRun, Occurrence};
 
@@ -48,18 +47,18 @@ pub enum Line {
 #[derive(PartialEq, Eq, PartialOrd)]
 struct SentencePosition {
     steps_told: usize,
-    asides: usize,
+    extra_sentences: usize,
 }
 
 /// A position in the story.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Playhead {
-    /// The sample that is shown.
+    /// The index of the sample that is shown. A run has one sample per simulated second.
     pub at: usize,
     /// How many steps of the timeline have been told. Several can share a sample.
     pub steps_told: usize,
     /// How many sentences have followed the latest step, or the opening.
-    asides: usize,
+    extra_sentences: usize,
     /// Whether the story is still at its opening or its tour.
     is_opening: bool,
     /// How much longer the story stays at this stop.
@@ -72,8 +71,8 @@ pub struct Playhead {
 fn stops(run: &IncidentRun, is_narrated: bool) -> Vec<Playhead> {
     let incident = run.incident;
     let mut stops = Vec::new();
-    for asides in 1..=incident.tour.len() {
-        stops.push(Playhead { asides, is_opening: true, ..Playhead::default() });
+    for extra_sentences in 1..=incident.tour.len() {
+        stops.push(Playhead { extra_sentences, is_opening: true, ..Playhead::default() });
     }
 
     // A step's sentences are spread evenly over the time until the next step.
@@ -81,14 +80,19 @@ fn stops(run: &IncidentRun, is_narrated: bool) -> Vec<Playhead> {
     for (index, &Occurrence { step, sample: from }) in timeline.iter().enumerate() {
         let to = timeline.get(index + 1).map_or(incident.last_sample(), |next| next.sample);
         let sentences = 1 + incident.step(step).meanwhile.len();
-        for asides in 0..sentences {
-            let at = from + (to - from) * asides / sentences;
-            stops.push(Playhead { at, steps_told: index + 1, asides, ..Playhead::default() });
+        for extra_sentences in 0..sentences {
+            let at = from + (to - from) * extra_sentences / sentences;
+            stops.push(Playhead {
+                at,
+                steps_told: index + 1,
+                extra_sentences,
+                ..Playhead::default()
+            });
         }
     }
 
     if !is_narrated {
-        stops.retain(|stop| stop.asides == 0);
+        stops.retain(|stop| stop.extra_sentences == 0);
     }
     stops
 }
@@ -120,7 +124,7 @@ impl Playhead {
 
     /// Returns a key that orders the story's sentences.
     const fn position(self) -> SentencePosition {
-        SentencePosition { steps_told: self.steps_told, asides: self.asides }
+        SentencePosition { steps_told: self.steps_told, extra_sentences: self.extra_sentences }
     }
 
     pub fn next(self, run: &IncidentRun, is_narrated: bool) -> Option<Playhead> {
@@ -134,12 +138,13 @@ impl Playhead {
 
     /// Returns whether the story is at a later sentence than `stop`, or has played on from it.
     fn has_passed(self, stop: Playhead) -> bool {
-        if self.position() == stop.position() {
-            // `Playhead::at` can leave the tour without changing the position or the sample.
-            self.at > stop.at || self.is_opening != stop.is_opening
-        } else {
-            self.position() > stop.position()
+        if self.position() != stop.position() {
+            return self.position() > stop.position();
         }
+        let has_played_on = self.at > stop.at;
+        // `Playhead::at` can leave the tour without changing the position or the sample.
+        let has_left_tour = self.is_opening != stop.is_opening;
+        has_played_on || has_left_tour
     }
 
     pub fn is_over(self, run: &IncidentRun, is_narrated: bool) -> bool {
@@ -149,12 +154,12 @@ impl Playhead {
     }
 
     pub fn line(self, run: &IncidentRun, is_narrated: bool) -> Line {
-        let aside = if is_narrated { self.asides.checked_sub(1) } else { None };
+        let extra_index = if is_narrated { self.extra_sentences.checked_sub(1) } else { None };
         if self.is_opening {
-            return aside.map_or(Line::Opening, Line::Tour);
+            return extra_index.map_or(Line::Opening, Line::Tour);
         }
         let Some(step) = self.latest_step(run) else { return Line::Opening };
-        match aside.and_then(|index| run.incident.step(step).meanwhile.get(index)) {
+        match extra_index.and_then(|index| run.incident.step(step).meanwhile.get(index)) {
             Some(text) => Line::Meanwhile(step, text),
             None => Line::Step(step),
         }

@@ -118,15 +118,16 @@ impl IncidentRun {
         for repair in self.incident.repairs.iter().filter(|repair| self.holds_now(&repair.when)) {
             match repair.apply(scenario, at) {
                 Some(changed) => return Ok((repair, changed)),
-                // The sample still calls for the repair, but the scenario cannot take it again.
+                // The scenario already has this repair, but the latest sample does not show it yet.
                 None => is_under_way = true,
             }
         }
+        if is_under_way {
+            return Err(Obstacle::UnderWay);
+        }
         match self.case(&self.incident.no_repair) {
-            Some(reason) if !is_under_way => {
-                Err(Obstacle::Stated(self.fill_template(&reason.says)))
-            }
-            _ => Err(Obstacle::UnderWay),
+            Some(reason) => Err(Obstacle::Stated(self.fill_template(&reason.says))),
+            None => Err(Obstacle::UnderWay),
         }
     }
 }

@@ -26,8 +26,9 @@ impl WhatIf {
 }
 
 impl IncidentRun {
-    /// Handles what-ifs that cancel out: one of them, applied alone, adds a step that this run
-    /// lacks. Names that step and its missing cause.
+    /// Explains a combination of what-ifs in which one cancels out another. Suppose that what-if A
+    /// alone adds a step to the timeline, but B prevents the cause of that step. For A and B
+    /// together, this names the step and its missing cause.
     fn explain_averted_step(&self, what_ifs: &[usize]) -> Option<String> {
         let incident = self.incident;
         let step = what_ifs.iter().find_map(|&what_if| self.first_averted_step(what_if))?;

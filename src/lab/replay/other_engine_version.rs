@@ -46,8 +46,8 @@ impl Replay {
         match self.open() {
             Ok(session) => Ok(Reopened { session, parted: None }),
             Err(ReplayError::NotDeterministic { .. } | ReplayError::Ended { .. }) => {
-                let parted = Some(ReplayDivergence { by: self.clock });
-                Ok(Reopened { session: self.replay_by_time()?, parted })
+                let divergence = ReplayDivergence { by: self.clock };
+                Ok(Reopened { session: self.replay_by_time()?, parted: Some(divergence) })
             }
             Err(error) => Err(error),
         }
@@ -58,10 +58,14 @@ impl Replay {
     fn replay_by_time(&self) -> Result<Session, ReplayError> {
         let mut session = self.apply_commands(self.scenario.scenario()?, Instant(u64::MAX))?;
         session.advance_to(self.clock, MOVES_MAX);
-        if self.moves < self.reached {
-            // The user rewound before saving the replay. Simulate up to the furthest point they
-            // reached, which is saved only as a step count, then rewind to the saved time.
-            while session.frontier().moves < self.reached {
+
+        let viewed_step = self.moves;
+        let furthest_step = self.reached;
+        let was_rewound = viewed_step < furthest_step;
+        if was_rewound {
+            // Simulate up to the furthest point that the user reached, which is saved only as a
+            // step count, and then rewind to the saved time.
+            while session.frontier().moves < furthest_step {
                 if !session.step() {
                     break;
                 }

@@ -112,7 +112,7 @@ fn describe_waiting(session: &Session, spec: &FaultSpec) -> Option<String> {
 /// Describes those effects whose wording depends on the run. Returns `None` for all others.
 fn effect_in_run(session: &Session, fault: &Fault, subject: &Subject) -> Option<String> {
     let name = &subject.name;
-    let is_service_graph = session.scenario().services().is_some();
+    let is_service_graph = session.scenario().is_service_graph();
     if is_service_graph && matches!(fault.spec, FaultSpec::Lie { .. }) {
         return Some(format!("{name} {} wrong responses", subject.agree("returns", "return")));
     }

@@ -82,7 +82,6 @@ impl<'a> Step<'a> {
 
     /// Lists the descriptions from all three sources. `record` is the one that was asked about.
     fn alternatives(&self, record: &Record) -> Vec<String> {
-        let node = self.node;
         let actions: Vec<String> =
             [self.main_event(&self.effects), self.sent_messages()].into_iter().flatten().collect();
 
@@ -98,41 +97,52 @@ impl<'a> Step<'a> {
             alternatives.push(self.describe_decision(decision, &names));
         }
 
-        // Describe the trigger with ever fewer actions. If it is neither a timeout nor a message,
-        // describe only the actions, or the record itself if it is a crash, pause or restart or
-        // there are no actions.
-        if let Some(trigger) = self.describe_trigger() {
-            alternatives
-                .extend(ever_shorter_lists(&actions).map(|list| format!("{trigger}; it {list}.")));
-            if let Some(action) = actions.first() {
-                alternatives.push(format!("{node} {action}."));
-            }
-            alternatives.push(format!("{trigger}."));
-        } else if actions.is_empty() || matches!(record.what, EventKind::Life(_)) {
-            alternatives.push(describe_alone(self.session, record));
-        } else {
-            alternatives.extend(ever_shorter_lists(&actions).map(|list| format!("{node} {list}.")));
-        }
+        alternatives.extend(self.describe_trigger_and_actions(record, &actions));
         alternatives
+    }
+
+    /// Describes the trigger with ever fewer of the `actions`, so that the sentences get shorter.
+    fn describe_trigger_and_actions(&self, record: &Record, actions: &[String]) -> Vec<String> {
+        let node = self.node;
+        let Some(trigger) = self.describe_trigger() else {
+            // The trigger is neither a timeout nor a message, so it needs no mention.
+            let is_process_change = matches!(record.what, EventKind::Life(_));
+            if is_process_change || actions.is_empty() {
+                return vec![describe_alone(self.session, record)];
+            }
+            return ever_shorter_lists(actions).map(|list| format!("{node} {list}.")).collect();
+        };
+
+        let mut sentences: Vec<String> =
+            ever_shorter_lists(actions).map(|list| format!("{trigger}; it {list}.")).collect();
+        if let Some(action) = actions.first() {
+            sentences.push(format!("{node} {action}."));
+        }
+        sentences.push(format!("{trigger}."));
+        sentences
     }
 
     /// Describes the trigger, if it is a timeout or the arrival of a message.
     fn describe_trigger(&self) -> Option<String> {
         let Step { session, node, .. } = *self;
-        let is_service_graph = session.scenario().services().is_some();
+        let is_service_graph = session.scenario().is_service_graph();
         Some(match &self.trigger.what {
             EventKind::Fired { timer: WORK_TIMER } if is_service_graph => {
                 format!("{node} finishes its own work on a request")
             }
             EventKind::Fired { timer } => format!("{node}'s {} expires", timer_title(timer)),
-            EventKind::Delivered { from, detail: message } => match message.asks() {
-                Some(_) if is_service_graph => format!("{node} receives a request from {from}"),
-                _ if (session.facts().is_granted_vote)(message) => {
+            EventKind::Delivered { from, detail: message } => {
+                let request = message.asks();
+                if is_service_graph && request.is_some() {
+                    format!("{node} receives a request from {from}")
+                } else if (session.facts().is_granted_vote)(message) {
                     format!("{node} receives the vote of {from}")
+                } else if let Some(op) = request {
+                    format!("{node} receives a request ({op}) from {from}")
+                } else {
+                    format!("{node} receives {} from {from}", message_label::noun(message))
                 }
-                Some(op) => format!("{node} receives a request ({op}) from {from}"),
-                None => format!("{node} receives {} from {from}", message_label::noun(message)),
-            },
+            }
             _ => return None,
         })
     }
@@ -350,17 +360,28 @@ fn cause(record: &Record) -> Option<EventId> {
     record.because.first().map(|cause| cause.id())
 }
 
-/// Ranks a protocol event at `node`, with 0 for the most important. Returns `None` for a record
-/// that is not worth mentioning.
-fn rank(node: Address, record: &Record) -> Option<u8> {
+/// The order in which a step's protocol events are worth mentioning, the most important first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Vote,
+    /// Any event without a rank of its own, such as a commit or a change of role.
+    Ordinary,
+    /// The start or the end of a suspicion.
+    Suspicion,
+    /// An appended log entry, or an error that a mechanism has contained.
+    Minor,
+}
+
+/// Ranks a protocol event at `node`. Returns `None` for a record that is not worth mentioning.
+fn rank(node: Address, record: &Record) -> Option<Rank> {
     let EventKind::Noted(event) = &record.what else { return None };
     match event {
-        ProtocolEvent::Voted { candidate, .. } if *candidate == node => None,
+        // A candidate's vote for itself goes without saying.
+        ProtocolEvent::Voted { candidate, .. } => (*candidate != node).then_some(Rank::Vote),
         ProtocolEvent::Restored(_) | ProtocolEvent::Found(_) | ProtocolEvent::Other(..) => None,
-        ProtocolEvent::Voted { .. } => Some(0),
-        ProtocolEvent::Suspects(_) | ProtocolEvent::Trusts(_) => Some(2),
-        ProtocolEvent::Appended { .. } | ProtocolEvent::Contained { .. } => Some(3),
-        _ => Some(1),
+        ProtocolEvent::Suspects(_) | ProtocolEvent::Trusts(_) => Some(Rank::Suspicion),
+        ProtocolEvent::Appended { .. } | ProtocolEvent::Contained { .. } => Some(Rank::Minor),
+        _ => Some(Rank::Ordinary),
     }
 }
 

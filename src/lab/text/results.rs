@@ -73,26 +73,28 @@ fn records(session: &Session, since: EventId) -> impl Iterator<Item = &Record> {
 /// Rates the step that `trigger` begins. Returns `None` if there is no step worth describing.
 fn importance(session: &Session, trigger: &Record) -> Option<Importance> {
     let is_at_node = trigger.who.is_some_and(Address::is_node);
-    let of_trigger = match trigger.what {
-        EventKind::Life(_) => return Some(Importance::ProcessState),
-        EventKind::Withheld { .. } => return Some(Importance::MessageLost),
+    match trigger.what {
+        EventKind::Life(_) => Some(Importance::ProcessState),
+        EventKind::Withheld { .. } => Some(Importance::MessageLost),
         EventKind::Pulled { .. } | EventKind::Healed(_) | EventKind::Switched { .. } => {
-            return Some(Importance::Fault);
+            Some(Importance::Fault)
         }
         EventKind::Delivered { .. } | EventKind::Fired { .. } if is_at_node => {
-            match session.reaction(trigger.id) {
-                Some(Reaction::Ignores(_)) => Some(Importance::Ignored),
-                _ => Some(Importance::Handled),
-            }
+            let is_ignored = matches!(session.reaction(trigger.id), Some(Reaction::Ignores(_)));
+            let of_handling = if is_ignored { Importance::Ignored } else { Importance::Handled };
+            // An effect that is rated at all outranks the mere handling.
+            Some(importance_of_effects(session, trigger).unwrap_or(of_handling))
         }
         // A sync matters only through its effects.
-        EventKind::Synced { .. } if is_at_node => None,
-        _ => return None,
-    };
+        EventKind::Synced { .. } if is_at_node => importance_of_effects(session, trigger),
+        _ => None,
+    }
+}
 
+/// Rates the most important effect of the step that `trigger` begins.
+fn importance_of_effects(session: &Session, trigger: &Record) -> Option<Importance> {
     let effects = node_steps::effects(session, trigger);
-    let of_effects = effects.iter().filter_map(|effect| effect_importance(effect, trigger)).max();
-    of_trigger.max(of_effects)
+    effects.iter().filter_map(|effect| effect_importance(effect, trigger)).max()
 }
 
 /// Rates one effect of the step that `trigger` begins. Returns `None` for an ordinary effect.
@@ -142,7 +144,7 @@ fn describe_last_request_end(
     since: EventId,
     values: &ValueNames,
 ) -> Option<String> {
-    if session.scenario().services().is_some() {
+    if session.scenario().is_service_graph() {
         return None;
     }
     let clause = records(session, since).find_map(|record| describe_request_end(record, values))?;

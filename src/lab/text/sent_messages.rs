@@ -1,9 +1,7 @@
 //! Labels the messages of a run, and names what they carry.
 //!
 //! A message is identified by `sent`, the trace record of its sending. Its *cause* is the message
-//! whose arrival made the node send it. Its *subject* is the value, order or block that it is
-//! about, and its *cargo* is whatever else it carries, such as further entries or membership
-//! updates.
+//! whose arrival made the node send it.
 //!
 //! A written value is called by a letter if it has one. Lessons do not explain the other names,
 //! such as `5b`, so their labels leave those values out.
@@ -41,7 +39,7 @@ impl Session {
     pub(crate) fn message_name(&self, sent: EventId) -> Option<Label> {
         let (message, cause) = self.message_and_cause(sent)?;
         let values = ValueNames::of_run(self);
-        let is_cluster = self.scenario().services().is_none();
+        let is_cluster = !self.scenario().is_service_graph();
         if is_cluster && self.hides_value(client_value(message), &values) {
             let short = if message.asks().is_some() { "write" } else { "response" };
             return Some(Label {
@@ -59,46 +57,31 @@ impl Session {
         message: &MessageSummary,
         values: &ValueNames,
     ) -> ArrowLabel {
-        if self.scenario().services().is_some() {
+        if self.scenario().is_service_graph() {
             return ArrowLabel::plain(service_graph_label(message));
         }
 
         let cause = self.message_and_cause(sent).and_then(|(_, cause)| cause);
         let is_hidden = self.hides_value(self.carried_value(sent, message, cause), values);
-        match message.answers() {
-            Some(_) if is_hidden && values.has_letters() => {
-                return ArrowLabel::plain("other value".to_owned());
-            }
-            Some(Outcome::Redirect(_)) => {
-                return ArrowLabel::plain(message_label::word(message, None));
-            }
-            _ => {}
+        let response = message.answers();
+        if response.is_some() && is_hidden && values.has_letters() {
+            return ArrowLabel::plain("other value".to_owned());
+        }
+        if let Some(Outcome::Redirect(_)) = response {
+            return ArrowLabel::plain(message_label::word(message, None));
         }
 
         let contents = if is_hidden { None } else { self.name_contents(sent, message, values) };
-        let mut label = ArrowLabel::of(message, cause, contents.as_deref());
+        let label = ArrowLabel::of(message, cause, contents.as_deref());
         // A lesson's text refers to the labels that it was written for, so add nothing to them.
         if self.is_in_lesson() {
             return label;
         }
-
-        // Name the key of a client's request, unless it is the first key, k1, or is reserved for
-        // the test requests of health monitors.
-        if let Some(key @ 2..RESERVED_KEYS) = message.asks().map(Op::key) {
-            return ArrowLabel::plain(format!("{}, k{key}", label.text));
-        }
-        // Add the commit index to a heartbeat, once anything has been committed.
-        let facts = MessageFacts::of(message, cause);
-        if facts.purpose == Purpose::Heartbeat
-            && let Some(index @ 1..) = facts.commit_index
-        {
-            label.details = format!("{}, commit {index}", label.details);
-        }
-        label
+        with_key_or_commit_index(label, message, cause)
     }
 
-    /// Names the subject of a message. Of a message that a fault has altered, it names what is
-    /// false.
+    /// Names the *subject* of a message: the value, order or block that it is about. If a fault has
+    /// altered the message, this names the false part instead.
     pub(crate) fn carried_name(&self, sent: EventId) -> Option<String> {
         let (message, cause) = self.message_and_cause(sent)?;
         let names = self.names();
@@ -115,7 +98,7 @@ impl Session {
             }
             return Some(names.text(name));
         }
-        if self.scenario().services().is_some() {
+        if self.scenario().is_service_graph() {
             return None;
         }
 
@@ -144,15 +127,20 @@ impl Session {
         message: &MessageSummary,
         cause: Option<&MessageSummary>,
     ) -> Option<u64> {
-        match self.carried(sent) {
-            Some(Name::Value(value)) => Some(value),
-            Some(_) => None,
-            None if message.answers().is_some() => client_value(message),
-            None => client_value(message).or_else(|| client_value(cause?)),
+        if let Some(subject) = self.carried(sent) {
+            let Name::Value(value) = subject else { return None };
+            return Some(value);
         }
+        let is_response = message.answers().is_some();
+        if is_response {
+            return client_value(message);
+        }
+        // The message is a client's write, or may pass on the write that caused it.
+        client_value(message).or_else(|| client_value(cause?))
     }
 
-    /// Names a message's subject and cargo: `A, B`, or `(n3 suspect)` on a ping.
+    /// Names a message's subject and its *cargo*, which is whatever else it carries, such as
+    /// further log entries or membership updates: `A, B`, or `(n3 suspect)` on a ping.
     fn name_contents(
         &self,
         sent: EventId,
@@ -184,6 +172,26 @@ impl Session {
             (None, more) => format!("({first} +{more} more)"),
         })
     }
+}
+
+/// Adds the key to the label of a client's request, and the commit index to that of a heartbeat.
+fn with_key_or_commit_index(
+    mut label: ArrowLabel,
+    message: &MessageSummary,
+    cause: Option<&MessageSummary>,
+) -> ArrowLabel {
+    // Leave out the first key, k1, and the keys that health monitors use for test requests.
+    if let Some(key @ 2..RESERVED_KEYS) = message.asks().map(Op::key) {
+        return ArrowLabel::plain(format!("{}, k{key}", label.text));
+    }
+    // Leave out the commit index until something has been committed.
+    let facts = MessageFacts::of(message, cause);
+    if facts.purpose == Purpose::Heartbeat
+        && let Some(index @ 1..) = facts.commit_index
+    {
+        label.details = format!("{}, commit {index}", label.details);
+    }
+    label
 }
 
 /// Labels a message of a service graph, whose keys and values are mere numbers.

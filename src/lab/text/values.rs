@@ -40,7 +40,7 @@ impl ValueNames {
             lettered: session.names().lettered.to_vec(),
             numbers: session.names().numbers.clone(),
             writes: Vec::new(),
-            is_of_cluster: session.scenario().services().is_none(),
+            is_of_cluster: !session.scenario().is_service_graph(),
         }
     }
 

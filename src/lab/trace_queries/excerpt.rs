@@ -147,10 +147,12 @@ impl<'a> Excerpt<'a> {
         Some(row)
     }
 
-    /// Adds the messages, such as votes, that a node counted to reach the decision in the record
-    /// `id`. It takes each sender's latest on the same *topic*, which is the request or election
-    /// that they belong to. `kind` is their name, and defaults to that of the message that prompted
-    /// the decision.
+    /// Adds the messages that a node counted to reach the decision in the record `id`. For example,
+    /// if n1 becomes leader on n3's vote, this also adds the vote that it had from n2.
+    ///
+    /// It takes each sender's latest message on the same *topic*, which is the request or election
+    /// that the message belongs to. `kind` is the name of the messages, and defaults to that of the
+    /// message that prompted the decision.
     pub fn add_counted(&mut self, id: EventId, kind: Option<&str>) {
         let session = self.session;
         let Some(prompt) = topics::trigger(session, id) else { return };
@@ -254,16 +256,19 @@ impl<'a> Excerpt<'a> {
         navigation::cause(self.session, record)
     }
 
-    /// Iterates over the records that `cause` directly caused. A send has one: its arrival.
+    /// Iterates over the records that `cause` directly caused.
     fn effects(&self, cause: &'a Record) -> impl Iterator<Item = &'a Record> + use<'a> {
+        // A send has one effect, its arrival, which may come much later. Any other record may have
+        // many effects, but they follow at once.
         let is_send = is_send(cause);
+        let effects_max = if is_send { 1 } else { usize::MAX };
         navigation::forward_from(self.session, cause.id)
             .take(SEARCH_MAX)
             .take_while(move |record| is_send || record.at.since(cause.at) <= SEND_DELAY_MAX)
             .filter(move |record| {
                 record.because.first().is_some_and(|parent| parent.id() == cause.id)
             })
-            .take(if is_send { 1 } else { usize::MAX })
+            .take(effects_max)
     }
 
     /// Lists the arrivals and notable decisions that follow from `start` within `depth` causal
@@ -291,10 +296,9 @@ impl<'a> Excerpt<'a> {
     fn delay(&self, arrival: &Record) -> Option<Span> {
         let EventKind::Delivered { .. } = arrival.what else { return None };
         let latency = arrival.at.since(self.cause(arrival)?.at);
-        // In a scripted run (`has_sentences`), the order of the rows shows a delay, and its length
-        // is arbitrary.
-        let is_notable =
-            exchanges::is_unusually_slow(self.session, latency) && !self.session.has_sentences();
+        // In a scripted run, the order of the rows shows a delay, and its length is arbitrary.
+        let is_scripted = || self.session.has_sentences();
+        let is_notable = exchanges::is_unusually_slow(self.session, latency) && !is_scripted();
         is_notable.then_some(latency)
     }
 }

@@ -3,9 +3,6 @@
 //! A [`DiagramEntry`] is a message, or an event such as a crash or a timeout. [`exchange`]
 //! reads one record. [`read`] lists the entries for manual mode, in which the clock is stopped and
 //! the user or a script delivers, holds or drops each message.
-//!
-//! A *sentence* is one such command, and the session's *director* carries them out. Its `begun`
-//! list has each command that has started, with the first record that followed.
 
 use super::navigation;
 use super::pair_sends_and_deliveries::{DropPoint, drop_location};
@@ -120,8 +117,11 @@ pub(crate) fn read(session: &Session) -> Vec<DiagramEntry> {
 /// Returns the first record since the clock last stopped, or else since the script's first line.
 fn first_record_since_stop(session: &Session) -> EventId {
     let Some(director) = session.director() else { return session.next_record() };
-    let last_stop = director.begun.iter().rfind(|(line, _)| line.sentence == Sentence::StopClock);
-    match last_stop.or(director.begun.first()) {
+    // The director carries out the commands of manual mode. It lists each command that has begun,
+    // with the first record that followed.
+    let commands = &director.begun;
+    let last_stop = commands.iter().rfind(|(line, _)| line.sentence == Sentence::StopClock);
+    match last_stop.or(commands.first()) {
         Some((_, first)) => *first,
         None => session.next_record(),
     }
@@ -144,8 +144,8 @@ fn waiting_messages(session: &Session, values: &ValueNames) -> Vec<DiagramEntry>
     entries
 }
 
-/// Marks the messages that were in flight when the user delivered a later one out of turn. That
-/// takes no time, so nothing else shows that they are late.
+/// Marks the messages that a later one has overtaken as delayed. For example, n1 sends A and then
+/// B, and the user delivers B first. The clock is stopped, so A's latency does not show the delay.
 fn mark_overtaken(session: &Session, entries: &mut [DiagramEntry]) {
     // The latest send among the messages that were delivered out of turn so far.
     let mut overtaker: Option<EventId> = None;
@@ -180,11 +180,11 @@ pub(crate) fn exchange(
         EventKind::Life(state @ ProcessState::Up) => {
             (EntryKind::ProcessState(*state), "runs again")
         }
-        // Skip the timer that begins a client's next request, and any timer that changed nothing.
-        EventKind::Fired { timer }
-            if TimerPurpose::of(timer) != Some(TimerPurpose::Arrival)
-                && may_have_effect(session, record) =>
-        {
+        EventKind::Fired { timer } => {
+            let begins_next_request = TimerPurpose::of(timer) == Some(TimerPurpose::Arrival);
+            if begins_next_request || !may_have_effect(session, record) {
+                return None;
+            }
             (EntryKind::Timeout, timer_title(timer))
         }
         // `is_alone` means a role that only one node should have: leader or primary.
@@ -215,7 +215,8 @@ fn message(session: &Session, record: &Record, values: &ValueNames) -> Option<Di
     // A message whose send is no longer in memory counts as slow.
     let is_slow = navigation::cause(session, record)
         .is_none_or(|send| is_unusually_slow(session, record.at.since(send.at)));
-    // In a scripted run, a delivery with a second cause was held.
+    // A delivery normally has only its send as a cause. In a scripted run, a second cause shows
+    // that the message was held back.
     let was_held = end == End::Delivered && record.because.len() > 1 && session.has_sentences();
     let route = MessageRoute { to: record.who?, end, sent, is_delayed: is_slow || was_held };
 

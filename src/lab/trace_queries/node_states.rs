@@ -115,13 +115,14 @@ impl StateHistory {
     /// Reads the history of the records from `first` up to `last`.
     pub(crate) fn between(session: &Session, first: EventId, last: EventId) -> StateHistory {
         let mut history = StateHistory::up_to(session, first);
-        // Milestones do not record votes on transactions, so also read the records shortly before
-        // `first` for those. Date what they change to the last record before `first`.
+        // A node may already be in doubt at `first`. Milestones do not record its vote, so search
+        // the records shortly before `first` for votes too.
+        let before_first = EventId(first.0.saturating_sub(1));
         let lookback = if session.facts().runs_transactions { VOTES_LOOKBACK } else { 0 };
         let ids = (first.0.saturating_sub(lookback)..=last.0).map(EventId);
         for record in ids.filter_map(|id| session.record(id)) {
             if record.id < first {
-                history.observe_doubts(record, EventId(first.0.saturating_sub(1)));
+                history.observe_doubts(record, before_first);
             } else {
                 history.observe(record);
             }
@@ -152,8 +153,17 @@ impl StateHistory {
         match state.process_state {
             ProcessState::Down => Some(LifelineState::Crashed),
             ProcessState::Paused => Some(LifelineState::Paused),
-            ProcessState::Up if self.is_stale(node, id) => Some(LifelineState::StaleLeader),
-            ProcessState::Up => state.doubt.or(state.leader_since.map(|_| LifelineState::Leads)),
+            ProcessState::Up => {
+                if self.is_stale(node, id) {
+                    Some(LifelineState::StaleLeader)
+                } else if state.doubt.is_some() {
+                    state.doubt
+                } else if state.leader_since.is_some() {
+                    Some(LifelineState::Leads)
+                } else {
+                    None
+                }
+            }
         }
     }
 
@@ -248,8 +258,8 @@ impl StateHistory {
         }
     }
 
-    /// Lists the nodes in doubt that have waited unusually long by the time of `record`. If that is
-    /// a lost message or a change of process state, lists all nodes in doubt.
+    /// Lists the nodes in doubt that have waited unusually long by the time of `record`. If
+    /// `record` is a lost message, a crash, a pause or a restart, lists all nodes in doubt.
     fn stuck_nodes(&self, record: &Record) -> Vec<Address> {
         let is_disruption = matches!(record.what, EventKind::Life(_) | EventKind::Withheld { .. });
         let stuck = self.doubts.iter().filter(|(_, doubts)| {

@@ -125,7 +125,8 @@ impl Excerpt<'_> {
 
     fn delay_remark(&self, arrival: &Record) -> Option<String> {
         let Span(micros) = self.delay(arrival)?;
-        // With one significant digit, the copies of a message keep one label, and so one row.
+        // Round down to one significant digit, so that the copies of a broadcast get the same label
+        // and can share a row.
         let rounded = Span(micros - micros % 10_u64.pow(micros.ilog10()));
         Some(format!(", took over {}", format_rounded(rounded)))
     }
@@ -139,14 +140,18 @@ impl Excerpt<'_> {
         Some(stop.id)
     }
 
-    /// Marks a write whose order is in question as delayed, if a response arrived while it was in
-    /// flight. In a single row, it would seem to begin after that response.
+    /// Marks each of the `rival_writes` as delayed if a response reached a client while the write
+    /// was in flight.
+    ///
+    /// For example, c2 sends its write of B before c1 is told that A is written, and B arrives
+    /// after that. Drawn in one row, the write of B would seem to begin after that of A had ended.
     fn mark_overlapping_writes(&self, entries: &mut [(EventId, DiagramEntry)]) {
         let mut last_response = None;
         let mut last_write: Option<WriteMessage> = None;
         for (_, entry) in entries {
             let EntryKind::Message(message) = &mut entry.kind else { continue };
-            if !message.to.is_node() {
+            let is_response = !message.to.is_node();
+            if is_response {
                 last_response = Some(entry.record);
                 continue;
             }
