@@ -1,11 +1,8 @@
-//! The *subject* of the lab: the walkthrough and the finding that it is explaining.
+//! The *subject* of the lab: the fault and the finding that it is explaining.
 //!
 //! A *finding* is an error or a violation that a property checker reports, and a run may have many.
-//! The headline (the sentence that sums up the run), the explanation and a comparison all take
-//! their finding from here, so that they name the same node, key or transaction.
-//!
-//! A *walkthrough* is the key events, or *steps*, that follow a fault. A *topic* is the request,
-//! election or other activity that an event belongs to. The screen shows one topic at a time.
+//! If three participants are in doubt, the headline must not name n2 while the explanation names
+//! n3. So the headline, the explanation and a comparison all take their finding from here.
 
 use crate::lab::Session;
 use crate::lab::assessment::{Assessment, properties};
@@ -22,7 +19,7 @@ const SEARCH_MAX: usize = 200;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subject {
-    /// The walkthrough of the latest fault or repair, without the events that are yet to come.
+    /// The key events, or *steps*, that have followed the latest fault or repair so far.
     pub walkthrough: Option<Walkthrough>,
     /// The one violation or error that the headline names. An outage has none, since it consists of
     /// many requests.
@@ -33,7 +30,7 @@ pub(crate) struct Subject {
 
 impl Subject {
     /// Of several findings of one property, chooses the one that the walkthrough's steps lead to,
-    /// or else the one whose topic is on the screen.
+    /// or else the one whose topic (its request, election or other activity) is on the screen.
     pub fn choose(
         run: &Assessment<'_>,
         walkthrough: Option<&Walkthrough>,
@@ -135,7 +132,7 @@ fn findings_like<'a>(session: &'a Session, default: &'a Finding) -> Vec<&'a Find
     let mut findings = session.active_findings();
     findings.retain(|finding| finding.property == default.property);
     findings.truncate(SEARCH_MAX);
-    // All participants of a transaction are equally in doubt, and the causes begin with the first.
+    // Oldest first: of several participants in doubt, the explanation starts with the earliest.
     findings.sort_by_key(|finding| finding.event);
 
     // Among findings with the same topic, a violation prefers `default`, and any other finding
@@ -163,8 +160,9 @@ pub(crate) fn topic_of(session: &Session, finding: &Finding) -> Topic {
 /// Returns the finding behind the run's current state, unless that sums up many requests.
 fn state_finding<'a>(run: &'a Assessment<'_>) -> Option<&'a Finding> {
     let finding = run.stale_leader_finding().or(run.state_finding())?;
+    let is_service_graph = run.flow.is_some();
     let covers_many_requests = Harm::of(finding).is_some_and(Harm::is_outage)
         || properties::is(finding, &[&gray_failure::KIND, &metastable::KIND])
-        || (run.flow.is_some() && !finding.is_safety());
+        || (is_service_graph && !finding.is_safety());
     if covers_many_requests { None } else { Some(finding) }
 }

@@ -1,12 +1,7 @@
-//! Trims the events of a topic, such as a request or an election, to those that are worth watching.
-//! Retransmissions and stragglers are left out.
+//! Trims the events of a topic, such as a request or an election, to an *excerpt*: those that are
+//! worth animating. Retransmissions and stragglers are left out.
 //!
-//! A *hop* is the longest that a message usually takes. A *burst* is a series of messages with no
-//! long silence between them. An *exchange* is a send that no message caused, such as a round of
-//! heartbeats, with all the messages that follow from it.
-//!
-//! The result is an *excerpt*, which a *shot* then animates. A *turning point* is an event worth
-//! reporting, such as a decision or a won election.
+//! Durations are measured in *hops*. A hop is the longest that a message usually takes.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +11,7 @@ use crate::lab::assessment::leaders;
 use crate::lab::trace_queries::topics;
 use crate::sim::{Instant, Outcome};
 
-/// A silence of this many hops ends a burst of messages.
+/// A *burst* is a series of messages, and a silence of this many hops ends it.
 const QUIET_HOPS: u64 = 2;
 /// The most bursts of one request or instance. Any more would only repeat them.
 const BURSTS_MAX: usize = 4;
@@ -119,7 +114,8 @@ impl Forecast {
         let is_transaction =
             self.session.facts().runs_transactions && events.has_messages_between_nodes();
         let is_result = |point: &TurningPoint| match point.kind {
-            // A commander decides as it gives its order, which is no result yet.
+            // The Byzantine generals' commander decides before it sends its order. Only a decision
+            // after the first message is a result.
             TurningPointKind::Decides => {
                 matches!(topic, Topic::Instance(..))
                     && events.messages.first().is_none_or(|first| first.sent_at < point.at)
@@ -146,13 +142,15 @@ impl Forecast {
             .map(|message| message.id);
         // A later response belongs to another instance.
         let end = events.messages.last().unwrap_or(&first).sent_at + self.hops(QUIET_HOPS);
-        // Besides the messages between nodes, show a response that comes in time, the request that
-        // caused the first of those messages, and the disrupted attempt.
         let is_shown = |message: &&Message| match message.detail.answers() {
             Some(Outcome::Redirect(_)) => false,
-            Some(_) => message.id > first.id && message.sent_at <= end,
+            Some(_response) => message.id > first.id && message.sent_at <= end,
+            // It is already in `messages`.
             None if message.is_between_nodes() => false,
-            None => first.cause == Some(message.id) || disrupted_attempt == Some(message.id),
+            None => {
+                let has_started_topic = first.cause == Some(message.id);
+                has_started_topic || disrupted_attempt == Some(message.id)
+            }
         };
 
         let request = self.originating_request(events).unwrap_or(events);
@@ -227,7 +225,7 @@ impl Forecast {
         self.topics.get(&Topic::Leadership).map_or(&[], |events| &events.messages)
     }
 
-    /// Shows one exchange of periodic messages: the leader's, if it comes soon.
+    /// Shows one round of periodic messages with their replies: the leader's, if it comes soon.
     fn periodic_excerpt(&self, events: &TopicEvents, now: Instant) -> TopicEvents {
         let leader = leaders(&self.session.scene()).first().map(|node| node.address);
         let next_from_leader = events.messages.iter().find(|message| {
@@ -259,8 +257,8 @@ fn probe_excerpt(events: &TopicEvents, now: Instant) -> TopicEvents {
     conclusions.retain(|point| point.at > now && point.kind != TurningPointKind::Violates);
     let precedes_conclusions = |at: Instant| conclusions.first().is_none_or(|first| at <= first.at);
 
-    // If a probe times out before the first conclusion, show that probe and the exchange that
-    // follows its timeout.
+    // If a probe times out before the first conclusion, show that probe and the messages that
+    // follow its timeout.
     let mut timeouts = events.timeouts.iter().copied();
     let timeout =
         timeouts.find(|timeout| timeout.started >= now && precedes_conclusions(timeout.expires));
@@ -280,7 +278,7 @@ fn gossip_excerpt(events: &TopicEvents, now: Instant) -> TopicEvents {
     let mut stores = events.turning_points.clone();
     stores.retain(|point| point.kind == TurningPointKind::Stores);
 
-    // The first store is at the update's origin, so it takes one more to get that many rumours.
+    // No gossip message causes the first store, which is at the update's origin. So take one more.
     let first_stores = &stores[..stores.len().min(RUMOURS_MAX + 1)];
     let messages = events
         .pending_messages(now)
@@ -320,7 +318,8 @@ pub(super) fn without_repeats(messages: &[Message]) -> Vec<Message> {
     unique
 }
 
-/// Returns the first exchange from `start` on, with at most one message of each kind on each link.
+/// Returns the first *exchange* from `start` on: a send that no message caused, such as a round of
+/// heartbeats, with all that follows from it. Keeps one message of each kind on each link.
 fn next_exchange(messages: &[Message], start: Instant) -> Vec<Message> {
     let later = &messages[messages.partition_point(|message| message.sent_at < start)..];
     let Some(first) = later.iter().find(|message| message.cause.is_none()) else {

@@ -11,12 +11,15 @@
 mod choice;
 mod excerpt;
 mod forecast;
+mod interest;
+mod merit;
 mod sequence;
 mod shot;
 mod timing;
 
-pub(crate) use choice::{Interest, ShotContext};
+pub(crate) use choice::ShotContext;
 pub(crate) use forecast::{Forecast, Timeout, TurningPointKind};
+pub(crate) use interest::Interest;
 pub(crate) use shot::{Report, Shot, Step};
 pub(crate) use timing::{HOP_US, SPREAD_SLOWDOWN};
 

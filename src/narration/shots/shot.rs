@@ -1,27 +1,24 @@
 //! A *shot* is the plan for showing one topic, such as a request or an election: which messages to
-//! animate, what the headline reports, and how fast each part plays.
+//! animate, what the headline above the picture reports, and how fast each part plays.
 //!
-//! It is built from an *excerpt*, the events of the topic that are worth watching. A *hop* is the
-//! longest that a message usually takes.
-//!
-//! A *turning point* is an event worth reporting, such as a decision. The *headline* is the
-//! sentence on the screen that reports it. In a failure detector, each topic is the health of one
-//! *member*.
+//! It is built from an *excerpt*: those messages, timeouts and turning points (such as a decision)
+//! of the topic that are worth watching.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::choice::{Choice, Interest, ShotContext};
+use super::choice::{Choice, ShotContext};
 use super::forecast::{Forecast, Message, Timeout, TopicEvents, TurningPoint, TurningPointKind};
 use super::timing::{Timing, TimingPlanner};
-use super::{Followed, Topic};
+use super::{Followed, Interest, Topic};
 use crate::lab::Session;
 use crate::lab::text::message_label::with_value;
 use crate::sim::{Address, EventId, Instant, Op, Outcome};
 
-/// For how many hops a member is watched if nothing about it is coming.
+/// How long a shot lasts if none of its events is still to come, in hops (usual message delays).
 const IDLE_HOPS: u64 = 100;
-/// For how many hops after a member's probe the others are seen to probe each other too.
+/// In a failure detector, a shot follows one member. After that member's probe it goes on for this
+/// many hops, so that the other members are seen to probe each other too.
 const INTERLUDE_HOPS: u64 = 25;
 
 #[derive(Clone, Debug)]
@@ -220,18 +217,23 @@ fn end_time(forecast: &Forecast, choice: Choice, excerpt: &TopicEvents, now: Ins
     let expiries = excerpt.timeouts.iter().map(|timeout| timeout.expires);
     let last_activity = arrivals.chain(expiries).max();
     let last_turning_point = excerpt.turning_points.iter().map(|point| point.at).max();
-    let coming_result = last_turning_point.filter(|at| *at > now);
+    let has_coming_result = last_turning_point.is_some_and(|at| at > now);
 
-    let end = match (choice.topic, coming_result) {
-        (Topic::Election, Some(_)) => coming_result,
-        (Topic::Member(_), None) => last_activity.map(|at| at + forecast.hops(INTERLUDE_HOPS)),
-        // Messages that are still in flight by then arrive while the user reads the result.
-        (Topic::Request(..) | Topic::Instance(..), Some(_))
-            if choice.interest != Interest::Equivocation =>
-        {
-            coming_result
-        }
-        _ => last_activity.max(last_turning_point),
+    // Messages that are still in flight at the result arrive while the user reads it. Conflicting
+    // messages, however, must be seen to arrive.
+    let ends_with_result = match choice.topic {
+        Topic::Election => true,
+        Topic::Request(..) | Topic::Instance(..) => choice.interest != Interest::Equivocation,
+        _ => false,
+    };
+    let is_uneventful_member = matches!(choice.topic, Topic::Member(_)) && !has_coming_result;
+
+    let end = if ends_with_result && has_coming_result {
+        last_turning_point
+    } else if is_uneventful_member {
+        last_activity.map(|at| at + forecast.hops(INTERLUDE_HOPS))
+    } else {
+        last_activity.max(last_turning_point)
     };
     end.filter(|at| *at > now).unwrap_or(now + forecast.hops(IDLE_HOPS))
 }
@@ -322,7 +324,8 @@ fn result_report(excerpt: &TopicEvents, last: &TurningPoint) -> Report {
     results.retain(|point| point.kind == last.kind);
     let all_nodes: BTreeSet<Address> = results.iter().map(|result| result.node).collect();
 
-    // The sender is worth naming if it decided earlier, or if another node's timeout was reported.
+    // If the nodes have learned the outcome from a peer, name that peer if it is not one of them,
+    // or if the headline has just reported the timeout of a different node.
     let is_worth_naming = |sender: &Address| {
         !all_nodes.contains(sender)
             || excerpt.timeouts.first().is_some_and(|timeout| timeout.node != *sender)

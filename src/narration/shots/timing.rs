@@ -2,8 +2,7 @@
 //!
 //! The shot's simulated time is split into *segments*, and each segment gets a real duration: a long
 //! one while a message is in flight or a timer runs, and a short one otherwise. Real times are in
-//! microseconds. A *hop* is the longest that a message usually takes. *News* is a gossip update or a
-//! suspicion, which spreads over many rounds.
+//! microseconds.
 //!
 //! There are two ways to plan. `within` fits an ordinary shot into a time limit. `with_stops` is
 //! for the walkthrough of a fault, which has to reach each of its key events at a given real time.
@@ -17,9 +16,10 @@ use super::Topic;
 use super::forecast::{Forecast, TopicEvents, TurningPointKind};
 use crate::sim::{Instant, Span};
 
-/// The real time of one hop.
+/// The real time of one *hop*, which is the longest that a message usually takes.
 pub(crate) const HOP_US: u64 = 1_300_000;
-/// The least time for each kind of message. A quorum is reached by the fastest messages.
+/// The least time for each kind of message. Without it, a phase that the fastest replies complete
+/// would be over too soon to follow.
 const STEP_US: u64 = 800_000;
 /// The most time for a period in which nothing of the topic happens.
 const PAUSE_US: u64 = 300_000;
@@ -34,12 +34,12 @@ const ELECTION_US: u64 = 4_000_000;
 /// The time from any other timeout to the end of its shot, and for an equivocation or a violation.
 const RECOVERY_MIN_US: u64 = 4_000_000;
 const RECOVERY_MAX_US: u64 = 5_500_000;
-/// News spreads this many times slower than real time.
+/// *News*, a gossip update or a suspicion, is shown spreading this many times slower than real time.
 pub(crate) const SPREAD_SLOWDOWN: u64 = 5;
-/// The most time for a silence before the first node concludes something, and for a later one.
+/// The most time for the wait until news reaches the first node, and for each later wait.
 const FIRST_SILENCE_US: u64 = 3_000_000;
 const LATER_SILENCE_US: u64 = 1_500_000;
-/// The end of the first silence is a segment of its own, in which suspicion can be seen to rise.
+/// The end of the first wait is a segment of its own, in which suspicion can be seen to rise.
 const SUSPICION_RISE: Span = Span::millis(600);
 
 #[derive(Clone, Debug, Default)]

@@ -21,7 +21,7 @@ pub(crate) struct Containment {
 pub(crate) enum Mechanism {
     Failover,
     Fencing,
-    /// A write has been decided, and no message of these nodes has had a part in that.
+    /// A quorum has decided a write without any message from these faulty nodes.
     Quorum {
         without: Vec<Address>,
     },
@@ -54,10 +54,12 @@ pub(crate) enum Mechanism {
 impl Containment {
     /// Returns `None` if no step shows a mechanism, or if the run's outcome contradicts it.
     pub fn of(run: &Assessment<'_>, steps: &[KeyEvent]) -> Option<Containment> {
-        // The steps of a repair show how the harm has ended, and not what has limited it. With
-        // a concurrent fault, a mechanism may have acted without helping.
-        let is_repair = run.latest_change.as_ref().is_some_and(|occasion| occasion.is_repair);
-        if is_repair || run.has_concurrent_fault(run.fault()?) {
+        // The steps of a repair show how the harm has ended, and not what has limited it.
+        if run.latest_change.as_ref().is_some_and(|change| change.is_repair) {
+            return None;
+        }
+        // With a concurrent fault, a mechanism may have acted without helping.
+        if run.has_concurrent_fault(run.fault()?) {
             return None;
         }
 
@@ -128,15 +130,18 @@ fn mechanism_behind_success(
     last: &KeyEvent,
     is_retried: bool,
 ) -> Option<Mechanism> {
-    let has_spare_voters = run.cluster.voting.as_ref().is_some_and(|voting| voting.spare() > 0);
+    // `without` lists the faulty nodes if the result was reached without them, and is else empty.
     match &last.fact {
-        Fact::Served { without, .. } if is_retried && without.is_empty() => Some(Mechanism::Retry),
-        // `without` lists the faulty nodes if they have had no part in the result.
-        Fact::Served { .. } if is_retried => Some(Mechanism::OtherReplica),
-        Fact::Served { is_write: true, without, .. } | Fact::DecidesAnyway { without }
-            if has_spare_voters && !without.is_empty() =>
-        {
-            Some(Mechanism::Quorum { without: without.clone() })
+        Fact::Served { without, .. } if is_retried => {
+            let has_avoided_faulty_nodes = !without.is_empty();
+            Some(if has_avoided_faulty_nodes { Mechanism::OtherReplica } else { Mechanism::Retry })
+        }
+        Fact::Served { is_write: true, without, .. } | Fact::DecidesAnyway { without } => {
+            let has_avoided_faulty_nodes = !without.is_empty();
+            let has_spare_voters =
+                run.cluster.voting.as_ref().is_some_and(|voting| voting.spare() > 0);
+            let is_thanks_to_quorum = has_avoided_faulty_nodes && has_spare_voters;
+            is_thanks_to_quorum.then(|| Mechanism::Quorum { without: without.clone() })
         }
         _ => None,
     }

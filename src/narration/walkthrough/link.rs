@@ -29,32 +29,43 @@ pub(crate) enum Link {
 }
 
 impl Walkthrough {
-    /// Labels one event. The first matching arm wins, so a fact that is both an error and a
-    /// reaction, such as a false suspicion, is an error. This never returns `Containment` or
-    /// `Limit`.
+    /// Labels one event. This never returns `Containment` or `Limit`.
     pub fn link(&self, fact: &Fact) -> Link {
-        match fact {
-            Fact::LosePower { .. } | Fact::SharesBug { .. } => Link::Fault,
-            Fact::Orders { .. } | Fact::StartsRumour { .. } => Link::Routine,
-            _ if fact.is_aside() => Link::Routine,
-            Fact::GivesUp { .. }
-            | Fact::GivesUpUnnoticed { .. }
-            | Fact::Rejected
-            | Fact::ReadsOlder { .. } => Link::Failure,
-            Fact::Violates(finding) if finding.grade == Severity::Failure => Link::Failure,
-            _ if is_error(fact) => Link::Error,
-            // On the way to a violation, the protocol's usual steps only carry the error further.
-            _ if is_reaction(fact) && !self.is_unsafe => Link::Reaction,
-            _ => Link::Then,
+        if matches!(fact, Fact::LosePower { .. } | Fact::SharesBug { .. }) {
+            return Link::Fault;
         }
+        if matches!(fact, Fact::Orders { .. } | Fact::StartsRumour { .. }) || fact.is_aside() {
+            return Link::Routine;
+        }
+        if is_failure(fact) {
+            return Link::Failure;
+        }
+        // A false suspicion is both an error and a reaction, and counts as an error.
+        if is_error(fact) {
+            return Link::Error;
+        }
+        // On the way to a violation, the protocol's usual steps only carry the error further.
+        if is_reaction(fact) && !self.is_unsafe { Link::Reaction } else { Link::Then }
     }
 }
 
 impl Fact {
-    /// Returns whether it is shown only for contrast: it neither follows from the step before, nor
-    /// leads to the next.
+    /// Returns whether the fact is shown only for contrast, and is neither a cause nor an effect.
+    /// For example, a node that drops requests still answers the monitor's ping.
     pub const fn is_aside(&self) -> bool {
         matches!(self, Fact::KeepsLeader { .. } | Fact::AnswersPing | Fact::HearsHeartbeat { .. })
+    }
+}
+
+/// Returns whether a client sees that something has gone wrong.
+fn is_failure(fact: &Fact) -> bool {
+    match fact {
+        Fact::GivesUp { .. }
+        | Fact::GivesUpUnnoticed { .. }
+        | Fact::Rejected
+        | Fact::ReadsOlder { .. } => true,
+        Fact::Violates(finding) => finding.grade == Severity::Failure,
+        _ => false,
     }
 }
 

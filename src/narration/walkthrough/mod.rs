@@ -14,6 +14,7 @@
 mod assumption;
 mod citation;
 mod containment;
+mod detector_outcome;
 pub(crate) mod fact;
 mod link;
 mod maxim;
@@ -21,6 +22,7 @@ mod measure;
 mod moment;
 mod readers;
 mod requests;
+mod service_outcome;
 mod trace;
 mod verdict;
 pub(crate) mod wording;
@@ -47,7 +49,7 @@ use crate::oracles::Finding;
 use crate::sim::{Instant, Span};
 use trace::Trace;
 
-/// The time in which requests reach their deadline, and a stall is known to be one.
+/// How long after a fault it is judged. Requests have reached their deadline by then.
 pub(crate) const VERDICT_PERIOD: Span = Span::secs(3);
 /// The same in gossip and failure detectors, whose rounds take a second.
 pub(crate) const SLOW_VERDICT_PERIOD: Span = Span::secs(15);
@@ -57,12 +59,12 @@ const SEARCH_PERIOD: Span = Span::millis(3_500);
 const SLOW_SEARCH_PERIOD: Span = Span::secs(7);
 /// The time that a restarted node has to catch up.
 pub(crate) const CATCH_UP: Span = Span::secs(1);
-/// A leak is judged this long before it ends in a crash, which is no longer a gray failure.
+/// A memory leak is judged this long before it crashes the node, while it is still a gray failure.
 const LEAK_MARGIN: Span = Span::millis(500);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Walkthrough {
-    /// The fault or the repair that it is about.
+    /// The injection or the repair that the walkthrough explains.
     pub occasion: FaultChange,
     /// The experiment whose pattern was found, if any. Its fault may differ from this one.
     pub lab_experiment: Option<&'static LabExperiment>,
@@ -97,12 +99,12 @@ impl FaultChange {
 
 impl Walkthrough {
     /// Creates a walkthrough that has only a verdict.
-    pub fn without_events(session: &Session, occasion: FaultChange) -> Walkthrough {
+    pub fn without_events(session: &Session, change: FaultChange) -> Walkthrough {
         let is_slow = session.facts().acts_over_seconds;
         let period = if is_slow { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
-        let verdict_at = occasion.at + period.max(occasion.duration());
+        let verdict_at = change.at + period.max(change.duration());
         Walkthrough {
-            occasion,
+            occasion: change,
             lab_experiment: None,
             events: Vec::new(),
             verdict_at,
@@ -110,9 +112,10 @@ impl Walkthrough {
         }
     }
 
-    /// Reads what the occasion has led to in `session`, which has gone ahead to its horizon.
-    pub fn find(session: &Session, occasion: FaultChange) -> Walkthrough {
-        let mut walkthrough = Walkthrough::without_events(session, occasion);
+    /// Finds the events that follow an injection or a repair. `session` must already have run up to
+    /// `change.horizon()`.
+    pub fn find(session: &Session, change: FaultChange) -> Walkthrough {
+        let mut walkthrough = Walkthrough::without_events(session, change);
         if walkthrough.occasion.is_repair {
             walkthrough.read_repair(session);
         } else if let Some(experiments) = ProtocolExperiments::of(session)
@@ -141,8 +144,7 @@ impl Walkthrough {
         }
     }
 
-    /// Finds the events of a fault, and sets the time of its verdict. Later rules override earlier
-    /// ones: a violation is judged when it occurs, but never before the last event.
+    /// Finds the events of a fault, and sets the time of its verdict.
     fn read_fault(&mut self, experiments: &'static ProtocolExperiments, trace: &Trace<'_>) {
         let fault = &trace.fault;
         // A fault that has had no effect has no events, and is judged early.
@@ -156,31 +158,39 @@ impl Walkthrough {
         let events = if let Some((lab_experiment, events)) = read_lab_experiment(experiments, trace)
         {
             self.lab_experiment = Some(lab_experiment);
-            // Its events settle the matter, even in a protocol that acts over seconds.
-            self.verdict_at = self.occasion.at + VERDICT_PERIOD;
             events
         } else {
             readers::of_class(trace, violation).unwrap_or_default()
         };
 
-        // Judge a crash or an overload after the short period, even in gossip. Gossip is costly to
-        // simulate, and shows the harm of these faults as soon as other protocols do.
-        if !trace.cluster.is_failure_detector
-            && matches!(fault.effect, FaultEffect::NodesDown | FaultEffect::ExtraLoad)
-        {
-            self.verdict_at = self.occasion.at + VERDICT_PERIOD;
-        }
         self.verdict_at = match violation {
             Some(violation) => violation.at,
-            None => self.verdict_at.max(fault.onset + self.occasion.duration()),
+            None => self.verdict_time_if_safe(trace),
         };
-
         self.is_unsafe = violation.is_some() && !events.is_empty();
         self.schedule(events, fault.onset, trace.session.usual_message_delay());
     }
 
+    /// Returns when to judge a fault that has violated no safety property.
+    fn verdict_time_if_safe(&self, trace: &Trace<'_>) -> Instant {
+        let fault = &trace.fault;
+        // Two cases do not need the long period of a slow protocol. An experiment's events have
+        // already shown the outcome. And gossip, which is costly to simulate, shows the harm of a
+        // crash or an overload as soon as other protocols do.
+        let is_experiment = self.lab_experiment.is_some();
+        let harms_quickly = !trace.cluster.is_failure_detector
+            && matches!(fault.effect, FaultEffect::NodesDown | FaultEffect::ExtraLoad);
+        let end_of_period = if is_experiment || harms_quickly {
+            self.occasion.at + VERDICT_PERIOD
+        } else {
+            self.verdict_at
+        };
+        let end_of_fault = fault.onset + self.occasion.duration();
+        end_of_period.max(end_of_fault)
+    }
+
     /// Stores the events, at least a tenth of a `hop` (the usual message delay) apart, so that each
-    /// is the latest one for some simulated time.
+    /// gets a turn on the screen. Puts the verdict off until the last event, if necessary.
     fn schedule(&mut self, mut events: Vec<KeyEvent>, start: Instant, hop: Span) {
         let min_gap = Span(hop.0 / 10);
         let mut last = start;
@@ -193,7 +203,8 @@ impl Walkthrough {
     }
 }
 
-/// Looks for the events of the protocol's own experiments.
+/// Looks for the events of the protocol's two experiments: first the one `beyond` its failure model,
+/// and then the one `within` it, which the protocol survives.
 fn read_lab_experiment(
     experiments: &'static ProtocolExperiments,
     trace: &Trace<'_>,
@@ -203,10 +214,12 @@ fn read_lab_experiment(
         return Some((&experiments.beyond, events));
     }
 
-    // The experiment that the protocol survives applies only to faults of the same class. And to show
-    // the protocol coping at first would mislead if a violation or a deadlock follows.
     let is_same_class = faults::class(spec).name == faults::class(&experiments.within.fault).name;
-    if !is_same_class || trace.violations().next().is_some() || readers::deadlock(trace).is_some() {
+    if !is_same_class {
+        return None;
+    }
+    // To show the protocol coping would mislead if a violation or a deadlock follows.
+    if trace.violations().next().is_some() || readers::deadlock(trace).is_some() {
         return None;
     }
     Some((&experiments.within, experiments.within.pattern.read(trace)?))

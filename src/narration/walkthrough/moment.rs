@@ -1,7 +1,9 @@
-//! The moment that decides a walkthrough, and its counterpart in a run that is compared with it.
+//! Picks the moment of each run that a side-by-side comparison shows.
 //!
-//! A *walkthrough* is the key events, or steps, that follow a fault. A comparison shows one moment of
-//! each run side by side, such as a stale read in one and a fresh read in the other.
+//! A fault's walkthrough lists the key events that follow it, such as "n1 gives a new value an
+//! older timestamp", "the write is discarded" and "a read returns the older value". A comparison
+//! has room for one of them. `Moment::deciding` picks the one that settles the outcome, here the
+//! stale read. `Moment::counterpart` finds what the other run does instead, here a fresh read.
 
 use super::trace::Trace;
 use super::{Fact, FaultChange, KeyEvent, Walkthrough, readers};
@@ -15,8 +17,9 @@ use crate::sim::{DecisionKind, Instant};
 #[derive(Clone, Debug)]
 pub(crate) struct Moment {
     pub at: Instant,
+    /// The request, election or other activity whose messages the diagram shows.
     pub topic: Topic,
-    /// What happens then, if anything does.
+    /// The event to describe. `None` if the run is only shown at the same time as the other one.
     pub event: Option<KeyEvent>,
 }
 
@@ -47,44 +50,59 @@ impl Moment {
         trace.event(record, Fact::RecognisesDuplicate).map(Moment::of)
     }
 
-    /// Finds the deciding moment of a walkthrough that `session` has played.
+    /// Finds the moment that settles the outcome of a walkthrough, which `session` has played.
     ///
-    /// That is usually the last step, not counting the aftermath, such as a client's timeout. The
-    /// cases below adjust it, some by the step before it.
+    /// This is usually the last event that `is_aftermath` does not exclude.
     pub fn deciding(session: &Session, walkthrough: &Walkthrough) -> Option<Moment> {
-        let mut steps = walkthrough.events.iter().rev().filter(|step| !is_aftermath(&step.fact));
-        let mut event = steps.next().or(walkthrough.events.last())?.clone();
-        match (&event.fact, steps.next()) {
-            // One decision alone shows no fork, so merge two decisions into one event that names
-            // both.
-            (Fact::CountsQuorum { value, .. }, Some(earlier)) => {
-                if let Fact::CountsQuorum { value: peers_value, .. } = earlier.fact {
-                    event.fact =
-                        Fact::DecidesOther { value: *value, peer: earlier.node, peers_value };
-                }
+        let final_event = walkthrough.events.last()?;
+        let mut candidates = walkthrough.events.iter().filter(|event| !is_aftermath(&event.fact));
+        let last = candidates.next_back().unwrap_or(final_event);
+        let previous = candidates.next_back();
+
+        Some(match last.fact {
+            Fact::CountsQuorum { .. } => Moment::of_quorum(last, previous),
+            Fact::Elected { .. } => Moment::of_election(last, previous),
+            Fact::Evicts { .. } => Moment::of_eviction(session, walkthrough, last),
+            // A lost message settles nothing, so show its result, such as the client's timeout.
+            Fact::AffectsMessage { .. } | Fact::DropsRequest { .. } => {
+                Moment::of(final_event.clone())
             }
-            // Describe the suspicion, which is the point, but at the time of the election, so that
-            // the diagram shows its result.
-            (Fact::Elected { .. }, Some(earlier))
-                if matches!(earlier.fact, Fact::Suspects { .. }) =>
-            {
-                return Some(Moment { at: event.at, ..Moment::of(earlier.clone()) });
-            }
-            // A lost message decides nothing by itself, so use the last step even if it is
-            // aftermath.
-            (Fact::AffectsMessage { .. } | Fact::DropsRequest { .. }, _) => {
-                event = walkthrough.events.last()?.clone();
-            }
-            // The other members have yet to learn of the eviction, so show the last instant before
-            // the paused member resumes, or the present if it has not.
-            (Fact::Evicts { .. }, _) => {
-                let resumed = session.fault_history(walkthrough.occasion.fault.id).healed;
-                let at = resumed.map_or(session.clock(), |resumed| Instant(resumed.at.0 - 1));
-                return Some(Moment { at: at.max(event.at), ..Moment::of(event) });
-            }
-            _ => {}
+            _ => Moment::of(last.clone()),
+        })
+    }
+
+    /// Merges two decisions in a row into one event. If n1 decides A and then n2 decides B, "n2
+    /// decides B" alone would not show that they disagree.
+    fn of_quorum(decision: &KeyEvent, previous: Option<&KeyEvent>) -> Moment {
+        if let Fact::CountsQuorum { value, .. } = decision.fact
+            && let Some(previous) = previous
+            && let Fact::CountsQuorum { value: peers_value, .. } = previous.fact
+        {
+            let fact = Fact::DecidesOther { value, peer: previous.node, peers_value };
+            return Moment::of(KeyEvent { fact, ..decision.clone() });
         }
-        Some(Moment::of(event))
+        Moment::of(decision.clone())
+    }
+
+    /// If n2 suspects n1 and an election follows, describes the suspicion. The time is that of the
+    /// election, so that the diagram already shows the new leader.
+    fn of_election(election: &KeyEvent, previous: Option<&KeyEvent>) -> Moment {
+        match previous {
+            Some(suspicion @ KeyEvent { fact: Fact::Suspects { .. }, .. }) => {
+                Moment { at: election.at, ..Moment::of(suspicion.clone()) }
+            }
+            _ => Moment::of(election.clone()),
+        }
+    }
+
+    /// Shows that a paused member is declared dead as late as possible, so that the news has
+    /// spread: just before the member resumes, or now if it is still paused.
+    fn of_eviction(session: &Session, walkthrough: &Walkthrough, eviction: &KeyEvent) -> Moment {
+        let still_paused_at = match session.fault_history(walkthrough.occasion.fault.id).healed {
+            Some(resumption) => Instant(resumption.at.0 - 1),
+            None => session.clock(),
+        };
+        Moment { at: still_paused_at.max(eviction.at), ..Moment::of(eviction.clone()) }
     }
 
     /// Finds what the `other` run does in place of this moment. `fault` is the same fault in that
@@ -98,15 +116,16 @@ impl Moment {
     /// deciding moment.
     fn find_counterpart(&self, other: &Session, fault: &Fault) -> Option<Moment> {
         let deciding = self.event.as_ref()?;
-        if let Some(event) = readers::instead_of(&Trace::of(other, fault.id)?, deciding) {
+        if let Some(event) = readers::counterpart_of(&Trace::of(other, fault.id)?, deciding) {
             return Some(Moment::of(event));
         }
-        let occasion = FaultChange { fault: fault.clone(), at: fault.at, is_repair: false };
-        Moment::deciding(other, &Walkthrough::find(other, occasion))
+        let injection = FaultChange { fault: fault.clone(), at: fault.at, is_repair: false };
+        Moment::deciding(other, &Walkthrough::find(other, injection))
     }
 }
 
-/// Returns whether a fact only follows from what has decided the walkthrough, or accompanies that.
+/// Returns whether a fact is a consequence or a side note, and so cannot settle an outcome. For
+/// example, a client times out *because* the cluster has lost its quorum.
 const fn is_aftermath(fact: &Fact) -> bool {
     matches!(
         fact,

@@ -8,40 +8,28 @@
 //!
 //! 1. The fault has had no effect: `Latent`.
 //! 2. A safety property is violated: `Unsafe` or `AlreadyUnsafe`.
-//! 3. A failure detector has noticed, missed or imagined a fault: `detector_outcome`.
+//! 3. A failure detector has noticed or missed a fault, or suspects a healthy node:
+//!    `detector_outcome`.
 //! 4. Gossip or a failure detector makes no progress: `Stalled`.
 //! 5. Otherwise the clients' requests decide: `service_outcome`.
-//!
-//! A search such as `min_by_key(|x| x != wanted)` returns the first match, or else the first item.
+
+use itertools::Itertools;
 
 use super::Assumption;
+use super::detector_outcome::{detector_outcome, detector_properties};
+use super::service_outcome::{is_failing, service_outcome};
 use super::trace::violations;
 use crate::faults::FaultSpec;
 use crate::lab::Session;
-use crate::lab::assessment::{
-    AssessedFault, Assessment, FailureKind, FaultEffect, Leadership, State, properties,
-};
+use crate::lab::assessment::{AssessedFault, Assessment, FailureKind, FaultEffect, properties};
 use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::oracles::errors::atomic_commit::in_doubt;
-use crate::oracles::errors::{
-    agreement, false_suspicion, integrity, lagging_replica, membership_accuracy,
-    state_machine_safety,
-};
+use crate::oracles::errors::{agreement, integrity, state_machine_safety};
 use crate::oracles::failures::{available, durable, latency_slo, linearizable, no_lost_write};
-use crate::oracles::progress::{
-    convergence, eventual_accuracy, membership_completeness, strong_completeness,
-    suspects_failing_service,
-};
-use crate::oracles::{self, Finding, Kind, Subject};
-use crate::protocols::ProtocolSpec;
-use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
+use crate::oracles::progress::convergence;
+use crate::oracles::{self, Finding, Kind};
+use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant};
 
-/// A cluster that has served no write for this long, while requests fail, has stopped.
-pub(super) const STOPPED_AFTER: Span = Span::millis(1_500);
-/// A larger share of slow requests is more than a delay.
-const SLOW_PERCENT_MAX: u32 = 25;
-
-type Properties = &'static [&'static Kind];
+pub(super) type Properties = &'static [&'static Kind];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Verdict<'a> {
@@ -50,9 +38,10 @@ pub(crate) struct Verdict<'a> {
     pub guarantee: &'static str,
     /// Whether a node has been Byzantine, so that the guarantee is only about the others.
     pub has_byzantine_node: bool,
-    /// An assumption that a fault has broken, if this run has been spared the consequence.
+    /// An assumption that a fault has broken without the harm that it could do. For example, a
+    /// disk has lost its data, but no acknowledged write happens to be lost.
     pub caveat: Option<Assumption>,
-    /// The node that has contradicted itself, if agreement is violated without a second one.
+    /// The node that has changed its own decision, if that is how agreement is violated.
     pub lone_decider: Option<Address>,
 }
 
@@ -68,9 +57,11 @@ pub(crate) enum Outcome<'a> {
     Lagging(Address),
     /// No request has failed, but replicas have differed for too long.
     Diverged,
-    /// Some requests failed, and that is over.
+    /// Some requests have failed, but none is failing now.
     Recovered,
+    /// Some requests are failing, or too many are slow.
     Degraded,
+    /// Requests are failing, and no write has been served for a while.
     Stopped,
     /// Stopped, and a participant holds locks for a transaction that it cannot decide.
     Blocked,
@@ -78,7 +69,7 @@ pub(crate) enum Outcome<'a> {
     Unblocked,
     /// A liveness property of gossip or of a failure detector is not met.
     Stalled,
-    /// Such a property was not met, and that is over.
+    /// A property such as liveness was not met for a while, but is met again.
     Resumed,
     /// A failure detector suspects the crashed node.
     Detected,
@@ -113,12 +104,11 @@ impl<'a> Verdict<'a> {
     pub fn of(run: &Assessment<'a>, preferred: Option<&str>) -> Option<Verdict<'a>> {
         let experiments = ProtocolExperiments::of(run.session)?;
         let fault = run.fault()?;
-        let Judgement { mut outcome, property } = judge(run, experiments, fault, preferred)?;
-        if let Some(occasion) = &run.latest_change
-            && occasion.is_repair
-        {
-            outcome = outcome.after_repair(run, occasion.at);
-        }
+        let Judgement { outcome, property } = judge(run, experiments, fault, preferred)?;
+        let outcome = match &run.latest_change {
+            Some(change) if change.is_repair => outcome.after_repair(run, change.at),
+            _ => outcome,
+        };
 
         let has_byzantine_node =
             run.faults.iter().any(|fault| fault.is_byzantine() && fault.activated.is_some());
@@ -142,7 +132,8 @@ impl<'a> Outcome<'a> {
         )
     }
 
-    /// Judges a repair at `at`, after which there may be no fault left to tolerate.
+    /// Adjusts the outcome for a repair at `at`. For example, once the only fault is gone,
+    /// "tolerated" becomes "recovered".
     fn after_repair(self, run: &Assessment<'a>, at: Instant) -> Self {
         match self {
             // A violation from before the repair is not the repair's doing. Name its first
@@ -195,16 +186,8 @@ fn judge<'a>(
 ) -> Option<Judgement<'a>> {
     let checks = run.session.verdicts();
     let guarantee = checks.iter().find(|check| check.property == experiments.guarantee)?;
-    // The property to name if the run is safe: the preferred one, or else one that the fault
-    // threatens, provided that it holds. The fallback is the protocol's own guarantee.
-    let at_risk = preferred
-        .and_then(|property| holding(&checks, property))
-        .or_else(|| {
-            threatened(run, experiments, fault)
-                .iter()
-                .find_map(|kind| holding(&checks, kind.property))
-        })
-        .unwrap_or(guarantee.property);
+    let at_risk =
+        property_at_risk(run, experiments, fault, &checks, preferred).unwrap_or(guarantee.property);
     if fault.activated.is_none() {
         return Some(Judgement { outcome: Outcome::Latent(fault.fault.id), property: at_risk });
     }
@@ -213,7 +196,7 @@ fn judge<'a>(
         return Some(Judgement { outcome: Outcome::Unsafe(finding), property: finding.property });
     }
     let earlier = violations(run.session, EventId(0));
-    if let Some(finding) = earlier.min_by_key(|finding| finding.property != guarantee.property) {
+    if let Some(finding) = earlier.find_or_first(|finding| finding.property == guarantee.property) {
         let outcome = Outcome::AlreadyUnsafe(finding);
         return Some(Judgement { outcome, property: finding.property });
     }
@@ -228,6 +211,21 @@ fn judge<'a>(
         return Some(Judgement { outcome: Outcome::Stalled, property });
     }
     Some(judge_service(run, fault, guarantee, at_risk))
+}
+
+/// Returns a property to name instead of the protocol's own guarantee: the `preferred` one, or else
+/// one that the fault threatens. Only a property that holds is returned.
+fn property_at_risk(
+    run: &Assessment<'_>,
+    experiments: &ProtocolExperiments,
+    fault: &AssessedFault,
+    checks: &[oracles::Verdict],
+    preferred: Option<&str>,
+) -> Option<&'static str> {
+    if let Some(property) = preferred.and_then(|property| holding(checks, property)) {
+        return Some(property);
+    }
+    threatened(run, experiments, fault).iter().find_map(|kind| holding(checks, kind.property))
 }
 
 /// Returns the id of a property if the run is checked for it, and it holds.
@@ -245,7 +243,8 @@ pub(super) fn main_violation<'a>(
     experiments: &ProtocolExperiments,
     fault: &AssessedFault,
 ) -> Option<&'a Finding> {
-    // A log that has lost a confirmed write goes on to reuse its slot, which only follows from that.
+    // A log that has lost a confirmed write reuses its slot, which violates agreement too. Report
+    // the lost write, because it is the cause.
     let is_wiped =
         matches!(fault.fault.spec, FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. });
     if is_wiped && session.facts().replicates_log {
@@ -256,7 +255,7 @@ pub(super) fn main_violation<'a>(
         }
     }
     violations(session, fault.injected)
-        .min_by_key(|finding| finding.property != experiments.guarantee)
+        .find_or_first(|finding| finding.property == experiments.guarantee)
 }
 
 /// Judges a safe run. Names the property `at_risk`, unless the outcome is about another one.
@@ -266,26 +265,31 @@ fn judge_service<'a>(
     guarantee: &oracles::Verdict,
     at_risk: &'static str,
 ) -> Judgement<'a> {
-    let mut outcome = service_outcome(run);
-    // Requests do not show every lapse of the guarantee. After one, report a recovery rather than a
-    // tolerated fault.
-    let was_violated = guarantee.state != oracles::State::Held;
-    if was_violated && matches!(outcome, Outcome::Tolerated | Outcome::Delayed) {
-        outcome = Outcome::Resumed;
-    }
+    // Requests do not show every lapse of the guarantee. After a lapse, report a recovery rather
+    // than a tolerated fault.
+    let has_lapsed = guarantee.state != oracles::State::Held;
+    let outcome = match service_outcome(run) {
+        Outcome::Tolerated | Outcome::Delayed if has_lapsed => Outcome::Resumed,
+        outcome => outcome,
+    };
 
     let property = match outcome {
         Outcome::Resumed | Outcome::Blocked | Outcome::Unblocked => guarantee.property,
         Outcome::Diverged => convergence::KIND.property,
         _ if threatens_only_requests(fault) && run.cluster.has_clients => {
-            let is_only_slow = matches!(outcome, Outcome::Degraded | Outcome::Stopped)
-                && run.current.requests.counts.failed() == 0
-                && is_failing(run);
-            if is_only_slow { latency_slo::KIND.property } else { available::KIND.property }
+            request_property(run, outcome)
         }
         _ => at_risk,
     };
     Judgement { outcome, property }
+}
+
+/// Returns the latency SLO if requests are only too slow, and otherwise availability.
+fn request_property(run: &Assessment<'_>, outcome: Outcome<'_>) -> &'static str {
+    let is_only_slow = matches!(outcome, Outcome::Degraded | Outcome::Stopped)
+        && run.current.requests.counts.failed() == 0
+        && is_failing(run);
+    if is_only_slow { latency_slo::KIND.property } else { available::KIND.property }
 }
 
 fn threatens_only_requests(fault: &AssessedFault) -> bool {
@@ -293,7 +297,8 @@ fn threatens_only_requests(fault: &AssessedFault) -> bool {
     matches!(fault.effect, E::DroppedRequests | E::DelayedRequests | E::ExtraLoad)
 }
 
-/// Lists the guarantees that a fault endangers sooner than the protocol's own.
+/// Lists the guarantees that a fault endangers more directly than the protocol's own. For example,
+/// a wiped disk endangers durability.
 fn threatened(
     run: &Assessment<'_>,
     experiments: &ProtocolExperiments,
@@ -310,7 +315,8 @@ fn threatened(
 
     let relies_on_clocks =
         experiments.assumes.iter().any(|assumed| assumed.that == Assumption::Clocks);
-    // No guarantee covers what a Byzantine node tells its own clients.
+    // A Byzantine node can give its own clients wrong reads without violating any guarantee. It
+    // would then be false to say that no read is wrong.
     let has_forged_reads = run.counts_since(Instant::ZERO).wrong_reads > 0;
     let is_gossip = run.cluster.newest_update.is_some();
     match fault.effect {
@@ -322,76 +328,6 @@ fn threatened(
     }
 }
 
-fn is_failing(run: &Assessment<'_>) -> bool {
-    run.failure().is_some_and(|failure| !failure.is_over)
-}
-
-fn active_finding<'a>(run: &Assessment<'a>, kind: &Kind) -> Option<&'a Finding> {
-    run.session.active_findings().into_iter().find(|finding| properties::is(finding, &[kind]))
-}
-
-/// Judges a failure detector, whose job is to notice a fault whether or not clients are served.
-fn detector_outcome<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<Outcome<'a>> {
-    if !run.cluster.is_failure_detector {
-        return None;
-    }
-    match run.state {
-        State::Detected => return Some(Outcome::Detected),
-        State::Unnoticed => return Some(Outcome::Unnoticed),
-        _ => {}
-    }
-
-    // The faulty node may suspect all the others, but the point is whether they suspect it.
-    let current = run
-        .session
-        .active_findings()
-        .into_iter()
-        .filter(|finding| is_false_suspicion(finding))
-        .min_by_key(|finding| !is_about_target(finding, fault));
-    if let Some(Subject::Pair(observer, suspect)) = current.map(|finding| finding.subject) {
-        return Some(Outcome::Mistaken { by: observer, of: suspect });
-    }
-
-    if is_failing(run) {
-        let is_undetected =
-            run.current.requests.counts.failed() > 0 && fault.noticed_by_node().is_none();
-        let is_monitored = fault.noticed_by_monitor().is_some();
-        return is_undetected.then_some(Outcome::Undetected { is_monitored });
-    }
-
-    // SWIM suspects a member in order to give it the chance to refute that.
-    if matches!(run.session.scenario().protocol, ProtocolSpec::Swim(_)) {
-        return None;
-    }
-    let past = run
-        .all_findings()
-        .filter(|finding| is_false_suspicion(finding) && finding.event > fault.injected)
-        .min_by_key(|finding| !is_about_target(finding, fault))?;
-    let Subject::Pair(_, suspect) = past.subject else { return None };
-    Some(Outcome::Cleared(suspect))
-}
-
-/// Lists the properties that an outcome of a failure detector is about. Completeness is about
-/// crashed nodes, and accuracy about running ones.
-fn detector_properties(outcome: Outcome<'_>) -> Properties {
-    static COMPLETENESS: [&Kind; 2] = [&strong_completeness::KIND, &membership_completeness::KIND];
-    static ACCURACY: [&Kind; 2] = [&eventual_accuracy::KIND, &membership_accuracy::KIND];
-    static SERVICE: [&Kind; 1] = [&suspects_failing_service::KIND];
-    match outcome {
-        Outcome::Detected | Outcome::Unnoticed => &COMPLETENESS,
-        Outcome::Mistaken { .. } | Outcome::Cleared(_) => &ACCURACY,
-        _ => &SERVICE,
-    }
-}
-
-fn is_false_suspicion(finding: &Finding) -> bool {
-    properties::is(finding, &[&false_suspicion::KIND])
-}
-
-fn is_about_target(suspicion: &Finding, fault: &AssessedFault) -> bool {
-    matches!(suspicion.subject, Subject::Pair(_, suspect) if fault.targets.contains(&suspect))
-}
-
 /// Returns a liveness property that is not met, in a protocol whose requests would not show that.
 fn stalled_property(run: &Assessment<'_>, guarantee: &str) -> Option<&'static str> {
     if !run.session.facts().acts_over_seconds {
@@ -401,86 +337,5 @@ fn stalled_property(run: &Assessment<'_>, guarantee: &str) -> Option<&'static st
         FailureKind::Stall(finding) if !failure.is_over => Some(finding.property),
         _ => None,
     });
-    stalled.min_by_key(|property| *property != guarantee)
-}
-
-/// Judges a safe run by what its clients get.
-fn service_outcome<'a>(run: &Assessment<'_>) -> Outcome<'a> {
-    let requests = &run.current.requests;
-    let since_last_write = run.ago(requests.last_write_served.unwrap_or_default());
-    // A protocol that decides only one value needs no further writes, so it is never stopped.
-    if is_failing(run) && since_last_write > STOPPED_AFTER && !run.session.facts().decides_once {
-        return stopped_outcome(run);
-    }
-
-    let has_failed = requests.counts.failed() + requests.counts.wrong_reads > 0;
-    let is_degraded = is_failing(run)
-        && (has_failed || run.state == State::NoLeader || has_too_many_slow_requests(run));
-    if is_degraded || matches!(run.state, State::Unavailable(_)) {
-        Outcome::Degraded
-    } else if has_failed {
-        Outcome::Recovered
-    } else if has_diverged(run) {
-        Outcome::Diverged
-    } else if let Some(node) = lagging_node(run) {
-        Outcome::Lagging(node)
-    } else if has_outlived_stall(run) {
-        Outcome::Resumed
-    } else if run.failure().is_some() {
-        Outcome::Delayed
-    } else {
-        Outcome::Tolerated
-    }
-}
-
-/// Judges a cluster that no longer serves writes.
-fn stopped_outcome<'a>(run: &Assessment<'_>) -> Outcome<'a> {
-    if !run.session.facts().runs_transactions {
-        return Outcome::Stopped;
-    }
-    if active_finding(run, in_doubt::IN_DOUBT_PROPERTY.kind).is_some() {
-        return Outcome::Blocked;
-    }
-    // A running coordinator goes on locking keys for each new transaction.
-    if is_coordinator_down(run) { Outcome::Unblocked } else { Outcome::Stopped }
-}
-
-/// Returns a replica that is behind the others, or else the node with the longest backlog.
-fn lagging_node(run: &Assessment<'_>) -> Option<Address> {
-    match active_finding(run, &lagging_replica::KIND).map(|finding| finding.subject) {
-        Some(Subject::Node(node)) => Some(node),
-        _ => run.cluster.backlogs.first().map(|(node, _)| *node),
-    }
-}
-
-fn is_coordinator_down(run: &Assessment<'_>) -> bool {
-    run.cluster.coordinator.is_some_and(|node| run.cluster.crashed.contains(&node))
-}
-
-fn has_diverged(run: &Assessment<'_>) -> bool {
-    let mut silent = run.session.panel().silent_stalls(run.now);
-    active_finding(run, &convergence::KIND).is_some()
-        || silent.any(|finding| properties::is(&finding, &[&convergence::KIND]))
-}
-
-/// Returns whether a stall that requests do not show is over, although its fault is still active.
-fn has_outlived_stall(run: &Assessment<'_>) -> bool {
-    let is_past_stall = run
-        .failure()
-        .is_some_and(|failure| failure.is_over && matches!(failure.kind, FailureKind::Stall(_)));
-    is_past_stall && run.session.facts().acts_over_seconds && run.active_fault().is_some()
-}
-
-/// Returns whether too many requests are slow to call the fault tolerated. Some protocols are built
-/// to outlast a Byzantine node or a failed leader in a rotation, and that is meant to cost time.
-fn has_too_many_slow_requests(run: &Assessment<'_>) -> bool {
-    let counts = run.current.requests.counts;
-    match run.active_fault() {
-        Some(fault) if fault.is_gray() => true,
-        Some(fault) if fault.is_byzantine() => false,
-        _ => {
-            run.cluster.leadership != Leadership::Rotating
-                && 100 * counts.slow > SLOW_PERCENT_MAX * counts.total()
-        }
-    }
+    stalled.find_or_first(|property| *property == guarantee)
 }

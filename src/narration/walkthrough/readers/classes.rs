@@ -13,7 +13,10 @@ use itertools::Itertools;
 
 use super::failover::{self, Failover};
 use super::quorum::QuorumLoss;
-use super::{EVENTS_MAX, byzantine, clients, detectors, gossip, hits, lost_data, quorum, recovery};
+use super::timeout_cause::cause_of_timeout;
+use super::{
+    EVENTS_MAX, affected, byzantine, clients, detectors, gossip, lost_data, quorum, recovery,
+};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::assessment::{FaultEffect, Leadership, corrupts_state};
 use crate::lab::text::fault_descriptions::failure_domain;
@@ -22,7 +25,9 @@ use crate::narration::walkthrough::trace::{Message, Trace, distinct, nodes_of};
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::oracles::Finding;
 use crate::protocols::facts::TimerPurpose;
-use crate::sim::{Address, DecisionKind, EventKind, Op, ProcessState, ProtocolEvent, Record};
+use crate::sim::{
+    Address, DecisionKind, EventKind, Instant, Op, ProcessState, ProtocolEvent, Record,
+};
 
 /// Returns the key events of the fault's class. If there is a `violation`, they lead to it.
 pub(in crate::narration::walkthrough) fn of_class(
@@ -39,13 +44,27 @@ pub(in crate::narration::walkthrough) fn of_class(
 
 fn usual_events(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     use FaultEffect as E;
-    let spec = trace.fault.fault.spec.inner();
-    match trace.fault.effect {
-        _ if trace.fault.is_gray() => clients::gray_failure(trace),
-        _ if trace.fault.is_partition() => partition(trace),
-        E::NodesDown if matches!(spec, FaultSpec::Correlated { .. }) => correlated(trace),
-        E::NodesDown | E::Paused if trace.fault.healed.is_some() => crash_recovery(trace),
-        E::NodesDown | E::Paused => crash_stop(trace),
+    let fault = &trace.fault;
+    // These three classes have events of their own, although they share their effects with others.
+    if fault.is_gray() {
+        return clients::gray_failure(trace);
+    }
+    if fault.is_partition() {
+        return partition(trace);
+    }
+    let is_correlated = matches!(fault.fault.spec.inner(), FaultSpec::Correlated { .. });
+    if is_correlated && fault.effect == E::NodesDown {
+        return correlated(trace);
+    }
+
+    match fault.effect {
+        E::NodesDown | E::Paused => {
+            if fault.healed.is_some() {
+                crash_recovery(trace)
+            } else {
+                crash_stop(trace)
+            }
+        }
         E::LostOutbound | E::LostInbound | E::LostBothWays => {
             clients::lost_response(trace).or_else(|| reaction(trace))
         }
@@ -54,7 +73,7 @@ fn usual_events(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
         E::ExtraLoad => clients::overload(trace),
         E::ConflictingMessages | E::FalseMessages | E::CorruptData => byzantine::deadlock(trace)
             .or_else(|| failover_with_cause(trace))
-            .or_else(|| hits::harmless_false_message(trace))
+            .or_else(|| affected::harmless_false_message(trace))
             .or_else(|| reaction(trace)),
         _ => reaction(trace),
     }
@@ -72,7 +91,7 @@ fn events_to_violation(trace: &Trace<'_>, violation: &Finding) -> Option<Vec<Key
     }
 
     let end = trace.session.record(violation.event)?;
-    let mut events = hits::leading_to_violation(trace, violation).or_else(|| {
+    let mut events = affected::leading_to_violation(trace, violation).or_else(|| {
         // An unrelated message that is lost or late would read as the cause.
         usual_events(trace).filter(|events| !matches!(events[0].fact, Fact::AffectsMessage { .. }))
     })?;
@@ -80,7 +99,7 @@ fn events_to_violation(trace: &Trace<'_>, violation: &Finding) -> Option<Vec<Key
     events.truncate(EVENTS_MAX - 1);
     events.push(trace.violation_event(violation)?);
 
-    // If a gray failure has only a cause and a violation, add what the monitor makes of the node.
+    // If a gray failure has only a cause and a violation, add the node's health check.
     if trace.fault.is_gray() && events.len() == 2 {
         events.extend(clients::health_check(trace, *trace.fault.targets.first()?, end));
         events.sort_by_key(KeyEvent::record);
@@ -103,7 +122,8 @@ fn reaction(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
         .or_else(|| carrying_on(trace))
 }
 
-/// Follows an instance of agreement, which the protocol's table can show, unless a request fails.
+/// Shows the cluster going on without a failover: a request that fails, or else an instance of
+/// agreement that is decided despite the fault, or else a request that is served.
 fn carrying_on(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let request_events = clients::affected_request(trace);
     let has_failed = request_events
@@ -113,17 +133,17 @@ fn carrying_on(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     if has_failed {
         return request_events;
     }
-    // One instance that goes well would hide what elections do to the others.
+    // If the leader has been challenged, one example that goes well would hide the disruption.
     if trace.cluster.leadership == Leadership::Stable && trace.since_fault().has_election() {
         return None;
     }
-    hits::decided_anyway(trace).or(request_events)
+    affected::decided_anyway(trace).or(request_events)
 }
 
 /// The fault affects a message, and a failover follows.
 fn failover_with_cause(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let Failover { suspicion, takeover, result, .. } = Failover::find(trace)?;
-    let cause = hits::cause_of_timeout(trace, &suspicion)?;
+    let cause = cause_of_timeout(trace, &suspicion)?;
     Some(vec![cause, suspicion, takeover, result])
 }
 
@@ -174,7 +194,7 @@ fn slow_leader(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let is_running = trace.is_running(old_leader, suspicion.at);
     suspicion.fact = Fact::Suspects { member: old_leader, is_running };
     let delay =
-        late_heartbeat(trace, &suspicion).or_else(|| hits::cause_of_timeout(trace, &suspicion))?;
+        late_heartbeat(trace, &suspicion).or_else(|| cause_of_timeout(trace, &suspicion))?;
     Some(vec![delay, suspicion, takeover])
 }
 
@@ -206,14 +226,7 @@ fn is_heartbeat_timer(trace: &Trace<'_>, record: &Record) -> bool {
 /// One cause crashes several nodes, and the cluster depends on the nodes that are elsewhere.
 fn correlated(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let mut events = crash_stop(trace)?;
-    // If the cluster fails over because a quorum runs outside the failed domain, make that the
-    // first event's sentence.
-    if let Some(quorum_size) = trace.quorum_size()
-        && let Some(running) = quorum::largest_side(trace, events[0].at)
-        && running.len() >= quorum_size
-        && !running.iter().any(|node| trace.is_target(*node))
-        && Failover::find(trace).is_some()
-    {
+    if let Some(running) = quorum_outside_failed_domain(trace, events[0].at) {
         events[0].fact = Fact::KeepQuorum { running };
     }
     // Drop the second event to make room for the common cause.
@@ -224,6 +237,17 @@ fn correlated(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let cause = common_cause(trace, &events[0])?;
     events.insert(0, cause.with_topic(events[0].topic));
     Some(events)
+}
+
+/// Returns the running nodes if they are a quorum without the crashed ones, and a failover follows.
+/// For example, zone a loses power, and n2 and n3 in other zones elect a leader.
+fn quorum_outside_failed_domain(trace: &Trace<'_>, at: Instant) -> Option<Vec<Address>> {
+    let quorum_size = trace.quorum_size()?;
+    let running = quorum::largest_side(trace, at)?;
+    if running.len() < quorum_size || running.iter().any(|node| trace.is_target(*node)) {
+        return None;
+    }
+    Failover::find(trace).is_some().then_some(running)
 }
 
 /// Returns the shared bug or the power cut that crashes the nodes before the event `next`.
@@ -255,7 +279,7 @@ fn partition(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     }
 
     let cause = uncommitted_write(trace, &failover)
-        .or_else(|| hits::cause_of_timeout(trace, &failover.suspicion));
+        .or_else(|| cause_of_timeout(trace, &failover.suspicion));
     let mut events = Vec::from_iter(cause);
     events.extend([failover.suspicion, failover.takeover, failover.result]);
     Some(events)
@@ -275,7 +299,7 @@ fn has_never_stepped_down(trace: &Trace<'_>, leader: Address) -> bool {
 /// Returns a write that the old leader tries to replicate, and never acknowledges.
 fn uncommitted_write(trace: &Trace<'_>, failover: &Failover) -> Option<KeyEvent> {
     let leader = failover.old_leader;
-    let (replication, write) = hits::affected_messages(trace)
+    let (replication, write) = affected::affected_messages(trace)
         .map(|affected| affected.message)
         .take_while(|message| message.record.id < failover.suspicion.record())
         .find_map(|message| Some((message, replicated_write(trace, message, leader)?)))?;

@@ -1,18 +1,16 @@
 //! Finds the key events that show what a fault does to a client's request, in any protocol.
 //!
 //! For example: a response is lost, the client retries, and the node recognises the duplicate. Each
-//! pattern's function returns `None` if the trace does not have it.
-//!
-//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
-//! that shows it. A *topic* is the request, election or other activity that a record belongs to,
-//! and an event's topic decides which messages the screen shows. A message is *affected* if the
+//! pattern's function returns `None` if the trace does not have it. A message is *affected* if the
 //! fault drops, delays or alters it.
 
 use std::cmp::Reverse;
 
+use itertools::Itertools;
+
 use super::CANDIDATES_MAX;
+use super::affected::{AFFECTED_MAX, AffectedMessage, affected_messages};
 use super::failover::suspected_leader;
-use super::hits::{AFFECTED_MAX, AffectedMessage, affected_messages};
 use crate::faults::FaultSpec;
 use crate::lab::assessment::Leadership;
 use crate::lab::session::request_log::Status;
@@ -33,6 +31,12 @@ enum Impact {
     Retried,
     Slow,
     Failed,
+}
+
+impl Impact {
+    const fn is_slow_or_failed(self) -> bool {
+        matches!(self, Impact::Slow | Impact::Failed)
+    }
 }
 
 /// A finished request, with one of its messages that the fault has affected.
@@ -71,7 +75,7 @@ pub(super) fn pending_write(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
             return None;
         }
         // If another fault is active too, that one may be what has harmed the request.
-        if trace.has_concurrent_fault && impact(trace, request)? >= Impact::Slow {
+        if trace.has_concurrent_fault && impact(trace, request)?.is_slow_or_failed() {
             return None;
         }
         follow_request(trace, trace.event_with_causes(disk_write, Fact::WaitsForDisk)?, request)
@@ -98,7 +102,7 @@ fn duplicate_after(trace: &Trace<'_>, lost_ack: Message<'_>) -> Option<Vec<KeyEv
         matches!(decision, DecisionKind::IgnoresDuplicate | DecisionKind::AppliesAgain)
             && trace.topic(record) == loss.topic
     })?;
-    // The lost response may itself have been one to a duplicate.
+    // A duplicate from before this retry belongs to an earlier retry.
     if duplicate.id < retry.record() {
         return None;
     }
@@ -174,7 +178,7 @@ pub(super) fn overload(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let (overflow, request) = overflows
         .take(AFFECTED_MAX)
         .filter_map(|message| Some((message, trace.requests.get(trace.topic(message.record))?)))
-        .min_by_key(|(_, request)| !has_timed_out(request))?;
+        .find_or_first(|(_, request)| has_timed_out(request))?;
 
     let mut events = vec![trace.event_showing(overflow, Fact::FillsQueue).with_node(overflow.to)];
     events.extend(retry_after(trace, request, overflow.record));
@@ -219,18 +223,20 @@ fn worst_request<'a>(trace: &'a Trace<'a>) -> Option<AffectedRequest<'a>> {
     })?;
 
     // If another fault is active too, that one may be what has harmed the request.
-    if trace.has_concurrent_fault && worst.impact >= Impact::Slow {
+    if trace.has_concurrent_fault && worst.impact.is_slow_or_failed() {
         return None;
     }
-    // One message between nodes does not explain a request that an election has interrupted. Nor
-    // does one client message explain any harm if the client waits for several replicas.
-    let has_other_cause = if worst.affected.message.is_between_nodes() {
+    if worst.affected.message.is_between_nodes() {
+        // An election that interrupts the request explains more than one message does.
         let while_open = trace.all().after(worst.request.start).up_to(worst.request.end?);
-        trace.cluster.leadership == Leadership::Stable && while_open.has_election()
-    } else {
-        worst.impact > Impact::Unharmed && clients_wait_for_several_replicas(trace)
-    };
-    if has_other_cause { None } else { Some(worst) }
+        if trace.cluster.leadership == Leadership::Stable && while_open.has_election() {
+            return None;
+        }
+    } else if worst.impact != Impact::Unharmed && clients_wait_for_several_replicas(trace) {
+        // A client that hears from several replicas is not harmed by losing one message.
+        return None;
+    }
+    Some(worst)
 }
 
 /// Returns `None` if the request is still open, or is neither a success nor a failure.
@@ -263,7 +269,7 @@ fn follow_request(
     let start = trace.record_of(&first)?;
     let timeout = node_timeout(trace, &first, request);
     let end = request_end(trace, request)?;
-    // A retry has no part in an abort.
+    // If a node's timeout aborts the request, the client's retry is beside the point.
     let is_aborted = timeout.is_some() && matches!(end.fact, Fact::Rejected);
 
     let mut events = vec![first, end];

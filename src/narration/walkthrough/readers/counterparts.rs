@@ -7,9 +7,9 @@
 //! run's own key events would be about something else.
 //!
 //! Here, "this run" is the second run, whose `trace` is searched, and the "other run" has the
-//! deciding event. A *record* is one event of the trace. A *topic* is the request, election or
-//! other activity that a record belongs to, and an event's topic decides which messages the screen
-//! shows.
+//! deciding event.
+
+use itertools::Itertools;
 
 use super::{byzantine, clients, gossip, registers, transactions};
 use crate::narration::shots::Topic;
@@ -21,7 +21,7 @@ use crate::sim::{Address, DecisionKind, ProtocolEvent, Record};
 /// Returns this run's counterpart of `deciding`, the other run's deciding event.
 ///
 /// Returns `None` if there is no counterpart. The caller then shows this run's own deciding event.
-pub(in crate::narration::walkthrough) fn instead_of(
+pub(in crate::narration::walkthrough) fn counterpart_of(
     trace: &Trace<'_>,
     deciding: &KeyEvent,
 ) -> Option<KeyEvent> {
@@ -95,7 +95,7 @@ fn first_health_check(trace: &Trace<'_>, member: Address) -> Option<KeyEvent> {
 /// Finds a write that a node applies a second time: the `preferred` request, or else the first.
 fn repeated_write(trace: &Trace<'_>, preferred: Topic) -> Option<KeyEvent> {
     let repeats = trace.since_fault().with_decision(DecisionKind::AppliesAgain);
-    let repeat = repeats.min_by_key(|record| trace.topic(record) != preferred)?;
+    let repeat = repeats.find_or_first(|record| trace.topic(record) == preferred)?;
     trace.event(repeat, Fact::Decision(DecisionKind::AppliesAgain))
 }
 
@@ -107,7 +107,7 @@ fn still_in_doubt(trace: &Trace<'_>, preferred: Topic) -> Option<KeyEvent> {
         .decisions()
         .filter(|(_, kind)| matches!(kind, DecisionKind::StaysInDoubt(_)))
         .map(|(record, _)| trace.topic(record))
-        .min_by_key(|topic| *topic != preferred)?;
+        .find_or_first(|topic| *topic == preferred)?;
 
     // Replay the transaction to find the participants that have voted yes, but not ended it.
     let mut in_doubt = Vec::new();

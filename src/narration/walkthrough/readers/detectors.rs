@@ -3,22 +3,18 @@
 //!
 //! Each pattern's function returns `None` if the trace does not have it. In the trace, the event
 //! `Buries` means that a node declares a member dead.
-//!
-//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
-//! that shows it. A *member* is a node whose health the others track. In SWIM, a suspected member
-//! *refutes* the suspicion by raising its *incarnation* number. *Phi* is a level of suspicion that
-//! rises while a heartbeat is overdue.
 
 use std::collections::BTreeSet;
 
-use super::hits;
+use super::timeout_cause::cause_of_timeout;
 use crate::narration::shots::Topic;
 use crate::narration::walkthrough::trace::{Records, Trace, distinct, nodes_of};
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::protocols::message_facts::Purpose;
 use crate::sim::{Address, Awaited, DecisionKind, DropReason, ProcessState, ProtocolEvent, Record};
 
-/// A paused member is suspected, resumes in time, and convinces every peer that suspected it.
+/// A paused SWIM member is suspected, resumes in time, and convinces every peer that suspected it.
+/// It *refutes* the suspicion by raising its incarnation number.
 pub(super) fn refutation(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let member = *trace.fault.targets.first()?;
     // The only protocol-specific event that a member reports is its new incarnation.
@@ -61,7 +57,8 @@ pub(super) fn eviction(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     with_member_topic(events, member)
 }
 
-/// A crashed node's heartbeat is overdue, and phi passes the threshold at one peer and then at all.
+/// A crashed node's heartbeat is overdue, so *phi*, the level of suspicion, rises. It passes the
+/// threshold at one peer and then at all.
 pub(super) fn detection(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let member = *trace.fault.targets.iter().find(|node| trace.cluster.crashed.contains(node))?;
     let records = trace.since_fault();
@@ -130,7 +127,7 @@ pub(super) fn suspected(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     })?;
     let is_running = trace.is_running(member, start.at);
     let suspicion = trace.event(start, Fact::Suspects { member, is_running })?;
-    let mut events = Vec::from_iter(hits::cause_of_timeout(trace, &suspicion));
+    let mut events = Vec::from_iter(cause_of_timeout(trace, &suspicion));
     events.push(suspicion);
 
     let declares_dead = DecisionKind::timeout(Awaited::Refutation, member);

@@ -1,14 +1,11 @@
 //! Finds the key events that show how far one genuine, forged or corrupt gossip update spreads.
 //!
-//! Each pattern's function returns `None` if the trace does not have it. In the trace, the event
-//! `Holds` means that a node stores a version of a key.
-//!
-//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
-//! that shows it. An *update* is one version of one key. A *topic* is the request, election or
-//! other activity that a record belongs to, and an event's topic decides which messages the screen
-//! shows.
+//! An *update* is one version of one key. In the trace, the event `Holds` means that a node stores
+//! an update. Each pattern's function returns `None` if the trace does not have it.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
 
 use super::CANDIDATES_MAX;
 use crate::faults::FaultSpec;
@@ -46,7 +43,7 @@ pub(super) fn spread(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     client_writes
         .take(CANDIDATES_MAX)
         .filter_map(|(first_store, update)| spread_from(trace, first_store, update))
-        .min_by_key(|events| events.iter().any(is_replaced_update))
+        .find_or_first(|events| !events.iter().any(is_replaced_update))
 }
 
 fn is_replaced_update(event: &KeyEvent) -> bool {

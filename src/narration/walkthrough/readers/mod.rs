@@ -9,6 +9,7 @@
 //! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
 //! that shows it. A walkthrough is the two to four such events that decide the fault's outcome.
 
+mod affected;
 mod byzantine;
 mod classes;
 mod clients;
@@ -16,17 +17,18 @@ mod counterparts;
 mod detectors;
 mod failover;
 mod gossip;
-mod hits;
+mod instance;
 mod leaders;
 mod lost_data;
 mod quorum;
 mod recovery;
 mod registers;
+mod timeout_cause;
 mod transactions;
 
 pub(super) use byzantine::deadlock;
 pub(super) use classes::of_class;
-pub(super) use counterparts::instead_of;
+pub(super) use counterparts::counterpart_of;
 pub(super) use recovery::after_repair;
 use serde::Deserialize;
 

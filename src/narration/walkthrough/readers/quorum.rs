@@ -1,18 +1,17 @@
 //! Finds the key events of a lost quorum: after a crash or a partition, too few voters can reach each
 //! other.
 //!
-//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
-//! that shows it. A *side* is a group of running voters that can reach each other. A *topic* is the
-//! request, election or other activity that a record belongs to, and an event's topic decides which
-//! messages the screen shows.
+//! For example, four of five nodes crash. The last one times out and asks for votes, finds that it
+//! is alone, and a client's request times out. A *side* is a group of running voters that can reach
+//! each other.
 
 use std::collections::BTreeSet;
 
+use super::affected::affected_messages;
 use super::failover::timeout_fact;
-use super::hits::affected_messages;
-use crate::narration::walkthrough::trace::Trace;
+use crate::narration::walkthrough::trace::{Records, Trace};
 use crate::narration::walkthrough::{Fact, KeyEvent};
-use crate::sim::{Address, Instant};
+use crate::sim::{Address, Instant, Record};
 
 pub(super) struct QuorumLoss {
     /// A running node tries to go on: its first timeout, or else its first lost message.
@@ -49,28 +48,16 @@ impl QuorumLoss {
             Some(healed_at) => trace.since_fault().before_time(healed_at),
             None => trace.since_fault(),
         };
-        let timeout = during_fault
-            .timeouts()
-            .find(|(record, _)| record.who.is_some_and(|node| side.contains(&node)));
-        let mut attempt = match timeout {
-            Some((record, kind)) => trace.event(record, timeout_fact(kind))?,
-            None => affected_messages(trace)
-                .find(|affected| side.contains(&affected.message.from))?
-                .event(trace),
-        };
+        let attempt = first_attempt(trace, during_fault, &side)?;
 
-        // The shortfall is shown at the node's next reply, or else at its next lost message.
-        let node = attempt.node;
+        // The node finds out at the next reply that it gets, or else at its next lost message.
         let start = trace.record_of(&attempt)?;
         let later = during_fault.after(start);
-        let next_loss = later.lost().find(|message| message.from == node && message.to.is_node());
-        let loss_record = next_loss.map_or(start, |message| message.record);
-        let reply = later.delivered().find(|message| message.to == node && message.from.is_node());
-        let end = reply.map_or(loss_record, |message| message.record);
-        // Show the timeout together with the lost message that follows it, if there is one.
-        if timeout.is_some() {
-            attempt.topic = trace.topic(loss_record);
-        }
+        let mut replies = later.delivered().filter(|message| message.from.is_node());
+        let end = match replies.find(|message| message.to == attempt.node) {
+            Some(reply) => reply.record,
+            None => next_loss(later, attempt.node).unwrap_or(start),
+        };
 
         // If some running voters are outside the largest side, a partition keeps them apart.
         let is_partitioned = running_voters(trace, end.at).len() > side.len();
@@ -82,6 +69,32 @@ impl QuorumLoss {
         let shortfall = trace.event(end, fact)?.with_topic(attempt.topic);
         Some(QuorumLoss { attempt, shortfall })
     }
+}
+
+/// Returns the first timeout of a node of `side`, or else its first message that the fault affects.
+fn first_attempt(
+    trace: &Trace<'_>,
+    during_fault: Records<'_>,
+    side: &[Address],
+) -> Option<KeyEvent> {
+    let first_timeout = during_fault
+        .timeouts()
+        .find(|(record, _)| record.who.is_some_and(|node| side.contains(&node)));
+    let Some((timeout, kind)) = first_timeout else {
+        let mut affected = affected_messages(trace);
+        return Some(affected.find(|affected| side.contains(&affected.message.from))?.event(trace));
+    };
+
+    // Show the timeout together with the lost message that follows it, such as a vote request.
+    let event = trace.event(timeout, timeout_fact(kind))?;
+    let loss = next_loss(during_fault.after(timeout), event.node);
+    Some(event.with_topic(trace.topic(loss.unwrap_or(timeout))))
+}
+
+/// Returns the first record in which a message from `sender` to another node is lost.
+fn next_loss(records: Records<'_>, sender: Address) -> Option<&Record> {
+    let loss = records.lost().find(|message| message.from == sender && message.to.is_node())?;
+    Some(loss.record)
 }
 
 /// Returns the most voters that any running voter can exchange messages with, itself included.

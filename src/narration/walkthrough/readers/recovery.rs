@@ -4,11 +4,11 @@
 //! entry, and catches up with the leader's log. What a node can miss depends on the protocol, so each
 //! way of catching up is tried in turn, and the first that the trace shows is used.
 //!
-//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
-//! that shows it. The *repair* is the record in which the fault ends. A *hop* is the longest that a
-//! message usually takes.
+//! The *repair* is the trace record in which the fault ends.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
 
 use super::{CANDIDATES_MAX, detectors};
 use crate::faults::FaultSpec;
@@ -48,6 +48,7 @@ struct Commit<'a> {
 
 /// The newest version of a key, and the record in which a replica first stored it.
 struct NewestVersion {
+    /// The timestamp, and the node that breaks a tie between equal timestamps.
     version: (u64, Address),
     first_stored: EventId,
 }
@@ -63,14 +64,14 @@ pub(in crate::narration::walkthrough) fn after_repair(
 
     let mut nodes = trace.fault.targets.clone();
     nodes.retain(|node| trace.is_running(*node, repair.at) && trace.is_correct(*node));
-    // The former leader comes first, because it has the most to give up.
+    // Try the former leader first: its recovery also shows it stepping down.
     let former_leader = trace.session.fault_history(trace.fault.fault.id).replaced;
     nodes.sort_by_key(|node| Some(*node) != former_leader);
 
     nodes.into_iter().take(CANDIDATES_MAX).find_map(|node| {
         let kind = recovery_kind(trace, node, repair.at);
         // A node that was reachable all along may be recovering from another fault.
-        if kind == RecoveryKind::Repair && trace.has_concurrent_fault {
+        if kind.was_reachable() && trace.has_concurrent_fault {
             return None;
         }
         Recovery { trace, node, kind, repair }.events()
@@ -102,6 +103,13 @@ fn is_disk_wiped(trace: &Trace<'_>, node: Address) -> bool {
             && fault.at >= trace.fault.fault.at
             && trace.session.targets_of(fault.id).unwrap_or_default().contains(&node)
     })
+}
+
+impl RecoveryKind {
+    /// Returns whether the node was only slow or lossy, and never down, paused or partitioned.
+    fn was_reachable(self) -> bool {
+        self == RecoveryKind::Repair
+    }
 }
 
 impl Recovery<'_> {
@@ -163,7 +171,8 @@ impl Recovery<'_> {
         self.caught_up_at(caught_up.record, missed)
     }
 
-    /// Lists each commit that takes the log further, at whichever correct node learns of it first.
+    /// Lists the *frontier* of the log: each commit of a higher slot than any before, at whichever
+    /// correct node learns of it first.
     fn commit_frontier(&self) -> Option<Vec<Commit<'_>>> {
         let mut frontier: Vec<Commit<'_>> = Vec::new();
         for commit in self.trace.all().iter().filter_map(Commit::of) {
@@ -193,7 +202,7 @@ impl Recovery<'_> {
 
     /// In a replicated store, the node gets the newest version of each key.
     fn catch_up_on_keys(&self) -> Option<CatchUp> {
-        if self.kind == RecoveryKind::Repair {
+        if self.kind.was_reachable() {
             return None;
         }
         let mut missing = self.missed_versions();
@@ -315,7 +324,7 @@ impl Recovery<'_> {
 
     /// The node acknowledges a write again. If writes stopped during the fault, any node may do so.
     fn first_acknowledged_write(&self) -> Option<CatchUp> {
-        if self.kind == RecoveryKind::Repair {
+        if self.kind.was_reachable() {
             return None;
         }
         let downtime = self.trace.since_fault().up_to(self.repair);
@@ -339,14 +348,14 @@ impl Recovery<'_> {
 
     /// A message from the node is delivered again, if possible to another node.
     fn first_delivered_message(&self) -> Option<CatchUp> {
-        if self.kind == RecoveryKind::Repair {
+        if self.kind.was_reachable() {
             return None;
         }
         let message = self
             .after_repair()
             .delivered()
             .filter(|message| message.from == self.node && message.to != self.node)
-            .min_by_key(|message| !message.to.is_node())?;
+            .find_or_first(|message| message.to.is_node())?;
         // Clients and the monitor have reached a partitioned node all along.
         if self.kind == RecoveryKind::Reconnection && !message.to.is_node() {
             return None;

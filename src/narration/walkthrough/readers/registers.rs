@@ -9,6 +9,8 @@
 
 use std::cmp::Reverse;
 
+use itertools::Itertools;
+
 use super::CANDIDATES_MAX;
 use crate::faults::FaultSpec;
 use crate::narration::shots::Topic;
@@ -79,7 +81,7 @@ fn ballot_after_restart(trace: &Trace<'_>, expected: NewValue) -> Option<Vec<Key
         _ => false,
     });
     let (pick, reason) =
-        picks.min_by_key(|(record, _)| trace.topic(record) != trace.topic(commit))?;
+        picks.find_or_first(|(record, _)| trace.topic(record) == trace.topic(commit))?;
 
     let is_wiped = *disk == CrashDurability::Wiped;
     let restart =
@@ -175,7 +177,7 @@ fn lost_write_in(trace: &Trace<'_>, pair: &WriteAndRead<'_>) -> Option<Vec<KeyEv
 pub(super) fn fresh_read(trace: &Trace<'_>, preferred: u64) -> Option<KeyEvent> {
     let pair = writes_and_reads(trace)
         .filter(|pair| pair.value_read() == Some(pair.value))
-        .min_by_key(|pair| pair.value != preferred)?;
+        .find_or_first(|pair| pair.value == preferred)?;
     trace.event(pair.read_response.record, Fact::ReadsNew { value: pair.value })
 }
 

@@ -10,6 +10,8 @@
 //! The cluster is one coordinator and its participants, so there is one participant fewer than
 //! `cluster.desired`, the number of nodes.
 
+use itertools::Itertools;
+
 use super::CANDIDATES_MAX;
 use crate::narration::shots::Topic;
 use crate::narration::walkthrough::trace::{Message, Records, Trace, distinct};
@@ -44,7 +46,7 @@ pub(super) fn logged_vote(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     restored_votes
         .take(CANDIDATES_MAX)
         .filter_map(|vote| outcome_of_restored_vote(trace, restart, vote))
-        .min_by_key(|events| events.iter().any(learns_of_abort))
+        .find_or_first(|events| !events.iter().any(learns_of_abort))
 }
 
 fn learns_of_abort(event: &KeyEvent) -> bool {

@@ -1,79 +1,142 @@
-//! The line beneath a verdict.
+//! The line beneath a verdict, which judges the latest fault or repair, as in "degraded, but safe".
 //!
 //! It is a warning if the verdict could be misread, such as "F1 is still active" beneath a verdict
-//! on F2. Otherwise it is the lesson to draw from the fault.
-//!
-//! A *verdict* judges the latest fault or repair, as in "degraded, but safe". Its *walkthrough* is
-//! the key events that led there. F1 and F2 are the ids of faults. A fault is *latent* until it has
-//! an effect.
+//! on the fault F2. Otherwise it is the lesson to draw from the fault. `Remark::choose` decides
+//! what to say, and `remark` words it.
 
-use crate::faults::{self, Change, Effect, FaultSpec};
+use super::latent_faults::why_latent;
+use crate::faults;
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect};
-use crate::lab::text::{fault_descriptions, findings};
+use crate::lab::text::findings;
 use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::narration::walkthrough::{Assumption, Maxim, Outcome, Verdict, Walkthrough};
-use crate::sim::{Address, CorruptionSite, FaultId, Instant, ProcessState};
+use crate::oracles::Finding;
+use crate::sim::{Address, FaultId, Instant, ProcessState};
+
+/// What the line beneath a verdict is about.
+enum Remark<'a> {
+    /// The fault is *latent*: it has had no effect yet.
+    StillLatent,
+    EndedWithoutEffect,
+    ViolationOutlastsRepair,
+    /// A rerun without the fault has had the same failures.
+    NotTheCause,
+    /// A violation that the walkthrough's events do not lead to.
+    UnexplainedViolation(&'a Finding),
+    BrokenAssumption(Assumption),
+    AssumptionBrokenByOtherFault(Assumption),
+    OtherFaultActive(FaultId),
+    HarmOutlastsRepair,
+    Lesson,
+    Nothing,
+}
 
 /// Returns the line beneath a verdict, if there is anything to add.
 ///
-/// `is_cleared` is whether a rerun has had the same failures without the walkthrough's fault.
+/// `fails_without_fault` is whether a rerun without the walkthrough's fault had the same failures.
 pub(crate) fn remark(
     run: &Assessment<'_>,
     walkthrough: &Walkthrough,
     verdict: Verdict<'_>,
-    is_cleared: bool,
+    fails_without_fault: bool,
 ) -> Option<String> {
     let experiments = ProtocolExperiments::of(run.session)?;
     let fault = run.fault()?;
     let id = fault.fault.id;
-    let is_repair = walkthrough.occasion.is_repair;
-    let other_fault = run.other_fault();
+    let context = Context { run, experiments, fault, walkthrough, fails_without_fault };
 
-    // First, the outcomes that need a remark of their own.
-    match verdict.outcome {
-        Outcome::Latent(_) if fault.healed.is_none() => return why_latent(run, fault),
-        Outcome::Latent(_) => return Some(format!("{id} ended before it had any effect")),
-        Outcome::AlreadyUnsafe(_) if is_repair && other_fault.is_none() => {
-            return Some("healing a fault does not undo a violation".to_owned());
-        }
-        _ if is_cleared => return Some(cleared(id)),
-        // The key events do not lead to the violation, so say what it is.
-        Outcome::Unsafe(finding) if !walkthrough.is_unsafe => {
-            return Some(findings::headline(&run.session.evidence(finding)));
-        }
-        _ => {}
-    }
-
-    // Next, warn of a broken assumption. If another fault has broken it, name that fault.
-    if let Some(assumption) = verdict.caveat {
-        if other_fault.is_some() && !assumption.is_broken_by(run, fault) {
+    Some(match Remark::choose(&context, verdict) {
+        Remark::StillLatent => why_latent(run, fault)?,
+        Remark::EndedWithoutEffect => format!("{id} ended before it had any effect"),
+        Remark::ViolationOutlastsRepair => "healing a fault does not undo a violation".to_owned(),
+        Remark::NotTheCause => cleared(id),
+        Remark::UnexplainedViolation(finding) => findings::headline(&run.session.evidence(finding)),
+        Remark::BrokenAssumption(assumption) => caveat(assumption).to_owned(),
+        Remark::AssumptionBrokenByOtherFault(assumption) => {
             let mut unhealed = run.faults.iter().filter(|other| other.healed.is_none());
             let other = unhealed.rfind(|other| assumption.is_broken_by(run, other))?;
-            return Some(format!("{} is still active, and breaks an assumption", other.fault.id));
+            format!("{} is still active, and breaks an assumption", other.fault.id)
         }
-        // The experiment beyond the failure model has a lesson of its own, so it needs no warning.
-        if walkthrough.lab_experiment != Some(&experiments.beyond) {
-            return Some(caveat(assumption).to_owned());
+        Remark::OtherFaultActive(other) => format!("{other} is still active"),
+        Remark::HarmOutlastsRepair => "the fault is gone, but the harm is not".to_owned(),
+        Remark::Lesson => lesson(run, walkthrough, verdict)?,
+        Remark::Nothing => return None,
+    })
+}
+
+/// What the choice of a remark depends on, apart from the verdict.
+struct Context<'a> {
+    run: &'a Assessment<'a>,
+    experiments: &'a ProtocolExperiments,
+    /// The fault that the verdict is about.
+    fault: &'a AssessedFault,
+    walkthrough: &'a Walkthrough,
+    fails_without_fault: bool,
+}
+
+impl<'a> Remark<'a> {
+    /// Returns the first remark that applies. The warnings come before the lesson.
+    fn choose(context: &Context<'_>, verdict: Verdict<'a>) -> Remark<'a> {
+        let Context { run, fault, walkthrough, .. } = *context;
+        let outcome = verdict.outcome;
+        let is_repair = walkthrough.occasion.is_repair;
+
+        if matches!(outcome, Outcome::Latent(_)) {
+            let is_healed = fault.healed.is_some();
+            return if is_healed { Remark::EndedWithoutEffect } else { Remark::StillLatent };
+        }
+        let is_last_repair = is_repair && run.other_fault().is_none();
+        if is_last_repair && matches!(outcome, Outcome::AlreadyUnsafe(_)) {
+            return Remark::ViolationOutlastsRepair;
+        }
+        if context.fails_without_fault {
+            return Remark::NotTheCause;
+        }
+        if let Outcome::Unsafe(finding) = outcome
+            && !walkthrough.is_unsafe
+        {
+            return Remark::UnexplainedViolation(finding);
+        }
+        if let Some(assumption) = verdict.caveat
+            && let Some(warning) = Remark::about_assumption(context, assumption)
+        {
+            return warning;
+        }
+        if let Some(other) = run.other_fault()
+            && (is_repair || has_unexplained_harm(context, outcome))
+        {
+            return Remark::OtherFaultActive(other.fault.id);
+        }
+
+        if !is_repair {
+            Remark::Lesson
+        } else if outcome.is_calm() {
+            Remark::Nothing
+        } else {
+            Remark::HarmOutlastsRepair
         }
     }
 
-    // Name another active fault after a repair, or if it may be behind harm that the key events do
-    // not explain.
-    let is_harmed = !verdict.outcome.is_calm() || run.failure().is_some();
+    /// Returns the warning about a broken assumption, if it needs one.
+    fn about_assumption(context: &Context<'_>, assumption: Assumption) -> Option<Remark<'a>> {
+        let Context { run, experiments, fault, walkthrough, .. } = *context;
+        if run.other_fault().is_some() && !assumption.is_broken_by(run, fault) {
+            return Some(Remark::AssumptionBrokenByOtherFault(assumption));
+        }
+        // The experiment beyond the failure model has a lesson of its own.
+        if walkthrough.lab_experiment == Some(&experiments.beyond) {
+            return None;
+        }
+        Some(Remark::BrokenAssumption(assumption))
+    }
+}
+
+/// Returns whether the run has come to harm that the walkthrough's events do not account for.
+fn has_unexplained_harm(context: &Context<'_>, outcome: Outcome<'_>) -> bool {
+    let Context { run, walkthrough, .. } = *context;
+    let is_harmed = !outcome.is_calm() || run.failure().is_some();
     let is_explained = walkthrough.is_unsafe || walkthrough.lab_experiment.is_some();
-    if let Some(other) = other_fault
-        && (is_repair || (is_harmed && !is_explained))
-    {
-        return Some(format!("{} is still active", other.fault.id));
-    }
-
-    if !is_repair {
-        return lesson(run, walkthrough, verdict);
-    }
-    if verdict.outcome.is_calm() {
-        return None;
-    }
-    Some("the fault is gone, but the harm is not".to_owned())
+    is_harmed && !is_explained
 }
 
 /// Says that a rerun has cleared a fault of blame.
@@ -152,66 +215,4 @@ const fn caveat(assumption: Assumption) -> &'static str {
         }
         Assumption::Quorum => "without a quorum, no value can be chosen",
     }
-}
-
-/// Says why a fault has had no effect yet.
-fn why_latent(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
-    let lacks_target = fault.targets.is_empty() && fault.effect != FaultEffect::ExtraLoad;
-    if fault.is_armed || lacks_target {
-        return Some(fault_descriptions::broke(run.session, &fault.fault));
-    }
-
-    let target = fault_descriptions::names(&fault.targets, 1);
-    // The Byzantine general has had an order to alter, but signatures have prevented that.
-    let is_signed = run.session.scene().switches.contains(&("signatures", true));
-    if is_signed
-        && fault.effect == FaultEffect::FalseMessages
-        && run.session.has_touched(fault.fault.id)
-    {
-        return Some(format!("{target} cannot alter an order that others have signed"));
-    }
-    Some(format!("the fault waits for {}", activating_event(fault, &target)?))
-}
-
-/// Describes the event that would activate a latent fault, so that it can follow "waits for".
-fn activating_event(fault: &AssessedFault, target: &str) -> Option<String> {
-    use FaultEffect as E;
-    use FaultSpec as F;
-    let event = match (fault.fault.spec.inner(), fault.effect) {
-        (F::Leak { .. }, _) => format!("a request once {target} is short of memory"),
-        (F::FlipBit { place: CorruptionSite::Disk, .. }, _) => {
-            format!("{target} to read the value, as at a restart")
-        }
-        (F::FlipBit { place: CorruptionSite::Memory, .. }, _) => {
-            format!("{target} to use the damaged value")
-        }
-        (F::GrayContent { .. }, _) => format!("a read at {target} that it can falsify"),
-        _ if fault.is_partition() => "a message from one side to the other".to_owned(),
-        (F::ChannelOmission { .. } | F::SlowLink { .. }, _) => {
-            "a message on the faulty link".to_owned()
-        }
-        (F::EarlyAnswer { .. } | F::FullDisk { .. }, _) | (_, E::PendingWrites) => {
-            format!("{target} to write to disk")
-        }
-        (F::Config { change: Change::NoSync, .. }, _) | (_, E::UnsyncedWrites) => {
-            format!("{target} to crash after a write")
-        }
-        (_, E::LostOutbound) => format!("a message from {target} that it can drop"),
-        (F::Correlated { effect: Effect::Poison, .. } | F::Config { .. }, E::NodesDown)
-        | (_, E::LostInbound | E::LostBothWays | E::DelayedMessages) => {
-            format!("{target} to receive a message")
-        }
-        (_, E::NodesDown | E::Paused) => return None,
-        (_, E::WrongClock) => format!("{target} to rely on the clock"),
-        (_, E::DroppedRequests | E::DelayedRequests | E::StaleData) => {
-            format!("a client's request to {target}")
-        }
-        (_, E::CorruptData | E::ConflictingMessages | E::FalseMessages) => {
-            format!("a message from {target} that it can alter")
-        }
-        (_, E::ReplayedMessages) => format!("a message from {target} that it can repeat"),
-        (_, E::ExtraLoad) => "the clients' next request".to_owned(),
-        (_, E::WrongSettings) => format!("{target} to use the changed setting"),
-    };
-    Some(event)
 }

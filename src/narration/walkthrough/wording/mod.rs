@@ -7,6 +7,7 @@ mod conclusion;
 mod defences;
 mod events;
 mod guarantees;
+mod latent_faults;
 
 pub(crate) use conclusion::{cleared, maxim, remark};
 pub(crate) use defences::{containment, reading};

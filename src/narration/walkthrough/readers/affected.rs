@@ -1,27 +1,23 @@
 //! Finds the messages that a fault *affects*: those that it drops, delays or alters.
 //!
-//! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
-//! that shows it. Most walkthroughs start with an affected message, as a `Fact::AffectsMessage`. A
-//! message's *topic* is what it is about, such as a request or an instance of agreement. A *target*
-//! is a node that the fault was injected into.
-//!
-//! `affected_messages` lists them all. `cause_of_timeout` and `leading_to_violation` pick the one
-//! that explains a later event. `decided_anyway` and `harmless_false_message` follow one that does
-//! no harm.
+//! Most walkthroughs of a fault start with such a message, as in "n1's heartbeat to n2 is lost".
+//! `affected_messages` lists them all. `leading_to_violation` picks the one that explains a
+//! violation. `decided_anyway` and `harmless_false_message` follow one that does no harm.
 
 use std::collections::BTreeMap;
+
+use itertools::Itertools;
 
 use super::CANDIDATES_MAX;
 use crate::lab::assessment::FaultEffect;
 use crate::lab::session::conflicts::claim;
-use crate::lab::trace_queries::{exchanges, topics};
+use crate::lab::trace_queries::exchanges;
 use crate::narration::shots::Topic;
 use crate::narration::walkthrough::fact::Harm;
 use crate::narration::walkthrough::trace::{Message, Trace};
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::oracles::Finding;
-use crate::protocols::message_facts::Purpose;
-use crate::sim::{Address, DropReason, EventId, EventKind, ProtocolEvent, Record, Span};
+use crate::sim::{Address, DropReason, EventId, EventKind, ProtocolEvent, Record};
 
 /// A message is late if it takes more than this many times as long as the slowest usual one.
 const LATE_HOPS: u64 = 2;
@@ -44,19 +40,8 @@ struct FirstClaim {
 /// The first claims, by sender, kind of message and instance.
 type FirstClaims = BTreeMap<(Address, &'static str, Vec<u64>), FirstClaim>;
 
-/// The wait of a node that has timed out.
-struct ExpiredWait<'a> {
-    trace: &'a Trace<'a>,
-    timeout: &'a KeyEvent,
-    /// The record in which the timer fires.
-    expiry: &'a Record,
-    /// The record in which the timer was set.
-    timer_start: EventId,
-    /// The last delivery from a faulty node, or the start of the timer if that is earlier.
-    silence_start: EventId,
-}
-
 impl AffectedMessage<'_> {
+    /// Returns what the message is about, such as a request or an instance of agreement.
     pub fn topic(self, trace: &Trace<'_>) -> Topic {
         trace.topic(self.message.record)
     }
@@ -99,6 +84,7 @@ fn is_health_check(message: Message<'_>) -> bool {
 fn harm(trace: &Trace<'_>, message: Message<'_>, first_claims: &mut FirstClaims) -> Option<Harm> {
     use FaultEffect as E;
     let fault_id = trace.fault.fault.id;
+    // A target is a node that the fault was injected into.
     let is_inbound = trace.is_target(message.to);
     let is_outbound = trace.is_target(message.from);
     match (&message.record.what, trace.fault.effect) {
@@ -146,67 +132,6 @@ fn contradiction(
         return None;
     }
     Some(Harm::Contradicts { other: first.receiver, sent: first.send_id })
-}
-
-/// Returns the affected message that best explains a node's timeout: the longest delay, or else the
-/// last message to that node, if possible a proposal. It has to be part of that very wait.
-pub(super) fn cause_of_timeout(trace: &Trace<'_>, timeout: &KeyEvent) -> Option<KeyEvent> {
-    let wait = ExpiredWait::of(trace, timeout)?;
-    let candidates = affected_messages(trace)
-        .take_while(|affected| affected.message.record.id < timeout.record())
-        .filter(|affected| wait.depends_on(*affected));
-    let cause = candidates.max_by_key(|&AffectedMessage { message, harm }| {
-        let delay = if let Harm::Late(latency) = harm { latency } else { Span::ZERO };
-        let is_to_node = message.to == timeout.node;
-        let is_from_node = message.from == timeout.node;
-        (message.is_between_nodes(), delay, is_to_node, trace.is_proposal(message), is_from_node)
-    })?;
-    Some(cause.event(trace))
-}
-
-impl<'a> ExpiredWait<'a> {
-    fn of(trace: &'a Trace<'a>, timeout: &'a KeyEvent) -> Option<ExpiredWait<'a>> {
-        let expiry = topics::trigger(trace.session, timeout.record())?;
-        let timer_start = expiry.because.first()?.id();
-        let mut deliveries = trace.all().up_to(expiry).delivered();
-        let last_contact =
-            deliveries.rfind(|message| message.to == timeout.node && trace.is_target(message.from));
-        let silence_start =
-            last_contact.map_or(timer_start, |message| message.record.id.min(timer_start));
-        Some(ExpiredWait { trace, timeout, expiry, timer_start, silence_start })
-    }
-
-    /// Returns whether the node was waiting for this message, or for a reply to it.
-    fn depends_on(&self, affected: AffectedMessage<'_>) -> bool {
-        let ExpiredWait { trace, timeout, .. } = *self;
-        let message = affected.message;
-        let id = message.record.id;
-
-        // A node does not wait for news of an earlier height or view, nor for another's timeout.
-        if matches!(timeout.topic, Topic::Instance(..))
-            && (affected.topic(trace) != timeout.topic
-                || message.facts().purpose == Purpose::Recovery)
-        {
-            return false;
-        }
-        if let Fact::Suspects { member, .. } = timeout.fact
-            && !message.involves(member)
-        {
-            return false;
-        }
-        // A message to the waiting node counts if it falls within the silence.
-        if message.to == timeout.node {
-            return id >= self.silence_start;
-        }
-
-        // If the suspect does not get a message in time, it does not reply in time.
-        let is_failed_probe = trace.cluster.is_failure_detector
-            && self.expiry.because.iter().any(|cause| cause.id() == id);
-        let is_late_at_target = matches!(affected.harm, Harm::Late(_))
-            && trace.is_target(message.to)
-            && id >= self.timer_start;
-        is_failed_probe || is_late_at_target
-    }
 }
 
 /// The fault affects a message of one instance of agreement, which a healthy node still commits.
@@ -281,7 +206,7 @@ pub(super) fn leading_to_violation(
     // A partition affects both directions, but the isolated side misses the most. So prefer a
     // message to a target.
     let cause = if trace.fault.is_partition() {
-        candidates.take(CANDIDATES_MAX).min_by_key(|other| !trace.is_target(other.message.to))?
+        candidates.take(CANDIDATES_MAX).find_or_first(|other| trace.is_target(other.message.to))?
     } else {
         candidates.next()?
     };
