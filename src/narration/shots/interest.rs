@@ -58,7 +58,8 @@ impl Forecast {
         if has_timeout && (is_election || events.has_messages_between_nodes()) {
             return Interest::Timeout;
         }
-        // Every gossip update is sent to the faulty nodes too, so their part in it is nothing special.
+        // Every gossip update is sent to the faulty nodes too, so their part in it is nothing
+        // special.
         if matches!(topic, Topic::Update { .. }) {
             return Interest::Routine;
         }

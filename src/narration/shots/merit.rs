@@ -17,9 +17,9 @@ const NEARBY_HOPS: u64 = 6;
 
 /// How good an example a topic is. The greater merit wins.
 ///
-/// Candidates that tie on the earlier rules of `choice` always have the same variant. Its fields are
-/// compared in order, and `true` is better. `has_traffic` is whether a message between two nodes is
-/// still to be seen. It is false for a topic that is only a last resort.
+/// Candidates that tie on the earlier rules of `choice` always have the same variant. Its fields
+/// are compared in order, and `true` is better. `has_traffic` is whether a message between two
+/// nodes is still to be seen. It is false for a topic that is only a last resort.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Merit {
     Equivocation {
@@ -51,9 +51,17 @@ pub(super) enum Merit {
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Clarity {
     is_proposal: bool,
-    is_within_one_hop: bool,
-    is_nearby: bool,
+    closeness: Closeness,
     is_about_write: bool,
+}
+
+/// How close in time two messages are sent, from the worst to the best.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Closeness {
+    #[default]
+    FarApart,
+    Nearby,
+    WithinOneHop,
 }
 
 /// The preference among ordinary topics, from the lowest to the highest.
@@ -66,7 +74,8 @@ pub(super) enum Rank {
     /// Any other request or instance of agreement that can be shown from its start.
     Other,
     Write,
-    /// A write that is going to be read, or any read after a write if only one value is ever decided.
+    /// A write that is going to be read, or any read after a write if only one value is ever
+    /// decided.
     WriteReadPair,
     /// The read of the write that has just been shown, or the heartbeats after a read.
     NextInCycle,
@@ -149,15 +158,22 @@ impl Forecast {
     fn clarity(&self, events: &TopicEvents, now: Instant) -> Clarity {
         let Some([first, second]) = events.equivocation(now) else { return Clarity::default() };
         let gap = second.sent_at.since(first.sent_at);
+        let closeness = if gap <= self.hop {
+            Closeness::WithinOneHop
+        } else if gap <= self.hops(NEARBY_HOPS) {
+            Closeness::Nearby
+        } else {
+            Closeness::FarApart
+        };
         Clarity {
             is_proposal: (self.session.facts().proposal)(&first.detail).is_some(),
-            is_within_one_hop: gap <= self.hop,
-            is_nearby: gap <= self.hops(NEARBY_HOPS),
+            closeness,
             is_about_write: matches!(self.client_op(events), Some(Op::Write { .. })),
         }
     }
 
-    /// Ranks a new request or instance of agreement, so that a write is shown, and then a read of its value.
+    /// Ranks a new request or instance of agreement, so that a write is shown, and then a read of
+    /// its value.
     fn request_rank(&self, candidate: &Candidate<'_>, context: &ShotContext<'_>) -> Rank {
         let Candidate { topic, events, begins, .. } = *candidate;
         let op = self.client_op(events);

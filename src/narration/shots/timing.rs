@@ -34,7 +34,8 @@ const ELECTION_US: u64 = 4_000_000;
 /// The time from any other timeout to the end of its shot, and for an equivocation or a violation.
 const RECOVERY_MIN_US: u64 = 4_000_000;
 const RECOVERY_MAX_US: u64 = 5_500_000;
-/// *News*, a gossip update or a suspicion, is shown spreading this many times slower than real time.
+/// *News*, a gossip update or a suspicion, is shown spreading this many times slower than real
+/// time.
 pub(crate) const SPREAD_SLOWDOWN: u64 = 5;
 /// The most time for the wait until news reaches the first node, and for each later wait.
 const FIRST_SILENCE_US: u64 = 3_000_000;

@@ -203,8 +203,8 @@ impl Walkthrough {
     }
 }
 
-/// Looks for the events of the protocol's two experiments: first the one `beyond` its failure model,
-/// and then the one `within` it, which the protocol survives.
+/// Looks for the events of the protocol's two experiments: first the one `beyond` its failure
+/// model, and then the one `within` it, which the protocol survives.
 fn read_lab_experiment(
     experiments: &'static ProtocolExperiments,
     trace: &Trace<'_>,

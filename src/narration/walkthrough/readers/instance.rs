@@ -1,5 +1,6 @@
-//! Queries on one instance of Byzantine agreement, such as height 7: which node has sent conflicting
-//! messages, and on which votes each commit rests. `byzantine` builds its key events from them.
+//! Queries on one instance of Byzantine agreement, such as height 7: which node has sent
+//! conflicting messages, and on which votes each commit rests. `byzantine` builds its key events
+//! from them.
 //!
 //! A *correct* node has never been Byzantine.
 

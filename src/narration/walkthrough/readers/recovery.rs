@@ -48,7 +48,7 @@ struct Commit<'a> {
 
 /// The newest version of a key, and the record in which a replica first stored it.
 struct NewestVersion {
-    /// The timestamp, and the node that breaks a tie between equal timestamps.
+    /// The timestamp, and the node that assigned it.
     version: (u64, Address),
     first_stored: EventId,
 }

@@ -64,7 +64,8 @@ impl<'a> ExpiredWait<'a> {
             if affected.topic(trace) != timeout.topic {
                 return false;
             }
-            // Nor does it wait for a message that another node sends after its own timeout.
+            // Nor does it wait for a message that reports another node's problem or recovers from
+            // it.
             if message.facts().purpose == Purpose::Recovery {
                 return false;
             }
