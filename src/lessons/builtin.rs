@@ -66,6 +66,11 @@ pub const LESSONS: &[(&str, &str)] = &[
 /// break a cluster within a fault budget, or identify a fault from what the other nodes observe.
 pub const COURSE: usize = 14;
 
+/// Returns the name and the source of each lesson of the course, in order.
+pub(super) fn course_lessons() -> &'static [(&'static str, &'static str)] {
+    &LESSONS[..COURSE]
+}
+
 /// Name of the course's final exam. The exam is the last entry of [`LESSONS`].
 pub(crate) const EXAM: &str = "exam";
 

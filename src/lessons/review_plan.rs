@@ -10,12 +10,12 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use super::builtin::{index_in_course, name_at};
+use super::builtin::{course_lessons, index_in_course, name_at};
 use super::format::{Lesson, LessonStep};
 use super::glossary::{self, See};
 use super::progress::review_schedule::{Due, INTERVAL_DAYS_MAX};
 use super::tutor::spaced_review::{Card, built_in};
-use super::{COURSE, EXAM, LESSONS, LessonProgress, read_lesson};
+use super::{EXAM, LESSONS, LessonProgress, read_lesson};
 
 pub(super) const BANK: &str = include_str!("../../assets/review.ron");
 /// The key of a lesson's own schedule, among those of its answers. No step can have this name.
@@ -64,7 +64,7 @@ pub(crate) fn due(saved: &Saved, today: u32) -> Vec<Topic> {
     let due_answers = due_answers(saved, today);
 
     let mut topics: Vec<(u8, Topic)> = Vec::new();
-    for &(lesson, _) in &LESSONS[..COURSE] {
+    for &(lesson, _) in course_lessons() {
         let about_lesson = due_answers.iter().filter(|answer| answer.lesson == lesson);
         let urgency = match about_lesson.clone().map(|answer| answer.urgency).min() {
             Some(urgency) => urgency,

@@ -1,11 +1,9 @@
-//! Finds out whether a resumed lesson is behind the point at which the learner left it.
+//! Finds out whether a resumed lesson is behind the point at which the learner left it, so that the
+//! screen can say why.
 //!
-//! A `Tutor` plays exercises, and a `Player` the lessons of the course. A *beat* is one page of
-//! such a lesson, and a *decision* is a beat whose answer is saved.
-//!
-//! The saved progress counts the beats that the learner has passed in `reached`, and completed
-//! attempts in `finished`. A `Player` resumes just after the last saved answer, so the learner may
-//! have to read some beats again even if the lesson has not changed.
+//! A `Tutor` plays exercises, and a `Player` the lessons of the course, one *beat* (page) at a
+//! time. A `Player` saves answers, and resumes just after the last one. A learner who answered on
+//! page 3 and left on page 6 is therefore set back to page 4, even if the lesson has not changed.
 
 use super::course::format::ANSWER_PREFIX;
 use super::course::player::Player;
@@ -45,18 +43,20 @@ impl Setback {
             return Some(Setback::of_change(played));
         }
 
-        // There is no setback if the learner never got further, or if the current beat is an
-        // unanswered decision: had the learner passed it, its answer would have been saved.
-        if player.is_open() || saved.reached <= played {
-            None
-        } else if played > 0 {
-            Some(Setback::LastAnswer)
-        } else if saved.finished == 0 {
-            Some(Setback::NothingAnswered)
-        } else {
-            // `reached` is left over from a finished attempt, and a new attempt is beginning.
-            None
+        // `saved.reached` is the number of beats that the learner has ever got past.
+        if saved.reached <= played {
+            return None;
         }
+        // Had the learner got past this question or task, its answer would have been saved.
+        if player.is_open() {
+            return None;
+        }
+        if played > 0 {
+            return Some(Setback::LastAnswer);
+        }
+        // After a finished attempt, the lesson is meant to start again.
+        let is_first_attempt = saved.finished == 0;
+        is_first_attempt.then_some(Setback::NothingAnswered)
     }
 
     /// Returns the setback of a changed lesson that resumes after this many steps.
@@ -75,7 +75,8 @@ fn beats_played(player: &Player) -> usize {
 fn is_from_other_revision(player: &Player) -> bool {
     let saved = &player.progress;
     let played = beats_played(player);
-    // The key under which each beat's answer is saved. Only decisions have one.
+    // The key under which each beat's answer is saved. Only a *decision*, which is a question or a
+    // task, has one.
     let beat_keys: Vec<Option<String>> =
         player.lesson.beats().map(|(_, beat)| beat.key()).collect();
     let answer_keys: Vec<String> =

@@ -1,9 +1,9 @@
 //! Wraps a `CourseLesson` (format version 3) in the public `Lesson` type, and unwraps it again.
 //!
-//! `Lesson` belongs to the earlier formats, and is called *released* here because its fields can no
-//! longer change. So the file's whole text is stored as the first of its `figures`, and is parsed
-//! again when it is needed. Each beat (a page of the lesson) also becomes a step without a picture,
-//! so that a program that knows only `Lesson` can still list and play the lesson.
+//! `Lesson` belongs to the earlier formats, and as public API it cannot get new fields. So the
+//! file's whole text is stored as the first of its `figures`, and is parsed again when it is
+//! needed. Each beat (a page of the lesson) also becomes a step without a picture, so that a
+//! program that knows only `Lesson` can still list and play the lesson.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::{CourseLesson, markup};
 use crate::lab::parse::source_map::Step::Field;
 use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::format::{self as released, End, Lesson, LessonStep, Question, Say};
+use crate::lessons::format::{Choice as StepChoice, End, Lesson, LessonStep, Question, Say};
 use crate::lessons::glossary;
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
@@ -33,15 +33,15 @@ fn plain(text: &str) -> String {
     markup::plain(text).replace('{', "{{").replace('}', "}}")
 }
 
-fn released_choice(choice: &Choice) -> released::Choice {
+fn to_step_choice(choice: &Choice) -> StepChoice {
     match choice {
-        Choice::Right(text, reply) => released::Choice::Right {
+        Choice::Right(text, reply) => StepChoice::Right {
             text: plain(text),
             why: plain(reply),
             reply: String::new(),
             shown_by: None,
         },
-        Choice::Wrong(text, reply) => released::Choice::Wrong {
+        Choice::Wrong(text, reply) => StepChoice::Wrong {
             text: plain(text),
             misconception: plain(text),
             reply: plain(reply),
@@ -50,7 +50,7 @@ fn released_choice(choice: &Choice) -> released::Choice {
     }
 }
 
-fn released_step(index: usize, beat: &Beat) -> LessonStep {
+fn to_step(index: usize, beat: &Beat) -> LessonStep {
     let name = beat.key().unwrap_or_else(|| format!("beat:{index}"));
     let text = plain(&beat.text());
     let Beat::Ask { options, .. } = beat else {
@@ -65,7 +65,7 @@ fn released_step(index: usize, beat: &Beat) -> LessonStep {
     LessonStep::Quiz(Question {
         name,
         question: text,
-        options: options.iter().map(released_choice).collect(),
+        options: options.iter().map(to_step_choice).collect(),
         from: None,
         scene: None,
         short: None,
@@ -96,7 +96,7 @@ impl CourseLesson {
 
     pub fn into_lesson(self, source: &str) -> Lesson {
         let mut steps: Vec<LessonStep> =
-            self.beats().enumerate().map(|(index, (_, beat))| released_step(index, beat)).collect();
+            self.beats().enumerate().map(|(index, (_, beat))| to_step(index, beat)).collect();
         steps.push(self.end_step());
 
         Lesson {

@@ -1,18 +1,17 @@
 //! Checks a lesson's text against the data of its picture, whether or not that data is drawn.
 //!
-//! In `[the leader](n1.role = leader)`, the whole is a *pointer*, `n1.role = leader` is a *claim*,
-//! `n1.role` is its *target* and `= leader` is its *test*. A *phrase* is a text whose pointers have
-//! been parsed. A picture has a *scene* for each run.
+//! The text `[the leader](n1.role = leader)` points at `n1.role`, its *target*, and makes a `Claim`
+//! about it. Three functions check such a text:
 //!
-//! Three functions check a phrase:
-//!
-//! - `unfounded` finds a reference to something that cannot exist. It lets a false claim pass, as a
-//!   wrong answer in a poll needs.
-//! - `untrue` also finds a false claim. `all_untrue` lists every such error.
-//! - `doubtful` lists what only deserves a warning.
+//! - `unfounded` finds a reference to something that cannot exist, such as `n1.role = banana`. It
+//!   lets a false claim pass, as a wrong answer in a poll needs.
+//! - `untrue` also finds a false claim, such as `n1.role = leader` about a follower. `all_untrue`
+//!   lists every such error.
+//! - `doubtful` lists what only deserves a warning, such as `n1.role != banana`, which cannot fail.
 
 use itertools::Itertools;
 
+use super::broken_pointers::broken_pointers;
 use super::claim::{Claim, Sign};
 use super::markup::Phrase;
 use super::picture::{Picture, STAGES, Scene};
@@ -20,17 +19,9 @@ use super::values::Range;
 use crate::english;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
-use crate::lab::parse::source_map::{Step as PathStep, to_ascii};
+use crate::lab::parse::source_map::Step as PathStep;
 use crate::lab::parse::translate_ron_errors::did_you_mean;
-use crate::sim::script::spelling::without_full_stop;
 use crate::sim::{Address, ProcessState};
-
-/// Brackets that were not read as markup, but seem to be meant as a pointer.
-struct BrokenPointer {
-    problem: Problem,
-    /// Whether it claims anything false.
-    is_false: bool,
-}
 
 /// Returns whether a target is a text to look for, or the address of a link.
 fn is_text(id: &str) -> bool {
@@ -66,8 +57,8 @@ fn unknown_run(target: &str, picture: &Picture) -> Problem {
 /// Finds a run, a target or a value in a claim that cannot exist, whatever happens in the run. It is
 /// enough for the claim to make sense in one of the runs.
 pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
-    // A test of a value needs a value that the target can have. Any other claim needs only a target
-    // that exists.
+    // `n1.role = leader` needs a value that the target can have. A bare `n1.role` needs only a
+    // target that exists. A picture has one scene for each run.
     let mut problem = None;
     for (scene, id) in picture.scenes_about(&claim.target) {
         if let Some(values) = scene.possible_values(id)
@@ -115,7 +106,7 @@ fn impossible_value(id: &str, sign: Sign, wanted: &str, range: Range<'_>) -> Pro
     Problem { help, ..Problem::at(&[], message, range.describe()) }
 }
 
-fn false_claim(claim: &Claim, picture: &Picture) -> Option<Problem> {
+pub(super) fn false_claim(claim: &Claim, picture: &Picture) -> Option<Problem> {
     let message = if claim.has_test() {
         failed_test(claim, picture)?
     } else {
@@ -171,90 +162,6 @@ pub(super) fn is_target(target: &str, picture: &Picture) -> bool {
     is_actor(id) || is_stage || is_label
 }
 
-/// Returns the text up to the bracket that closes an open one, if any does.
-fn until_closed(text: &str) -> Option<&str> {
-    let mut depth = 1;
-    for (index, character) in text.char_indices() {
-        match character {
-            '(' | '[' | '{' => depth += 1,
-            ')' | ']' | '}' => depth -= 1,
-            _ => {}
-        }
-        if depth == 0 {
-            return Some(&text[..index]);
-        }
-    }
-    None
-}
-
-/// Looks through the brackets that were not read as markup, for a pointer with a typo in it or a
-/// false claim.
-fn broken_pointers(phrase: &Phrase, picture: &Picture) -> Vec<BrokenPointer> {
-    if !phrase.has_markup {
-        return Vec::new();
-    }
-    let text: String = phrase.plain().chars().map(to_ascii).collect();
-    text.match_indices(['(', '[', '{', ']'])
-        .filter_map(|(index, bracket)| {
-            broken_pointer(text[..index].trim_end(), bracket, &text[index + 1..], picture)
-        })
-        .collect()
-}
-
-/// Checks one bracket, given the text on either side of it.
-fn broken_pointer(
-    before: &str,
-    bracket: &str,
-    after: &str,
-    picture: &Picture,
-) -> Option<BrokenPointer> {
-    let inside = until_closed(after);
-    let is_closed = inside.is_some();
-    let claims = Claim::all(inside.unwrap_or(after));
-    let first = claims.first()?;
-    let target = if is_closed || first.has_test() {
-        &first.target
-    } else {
-        // Nothing marks the end of the target, so take one word.
-        without_full_stop(first.target.split(' ').next()?)
-    };
-
-    let looks_like_pointer = match bracket {
-        // `[words] (target)` or `[words(target)`
-        "(" => before.ends_with(']') || before.rfind('[') > before.rfind(']'),
-        // `[words][target]` or `(words)[target]`
-        "[" => before.ends_with([']', ')']),
-        // `[words]target = value)`
-        "]" => is_closed && first.has_test(),
-        // `{target`, or a `{target}` that was not filled in
-        _ => true,
-    };
-    if looks_like_pointer && is_target(target, picture) {
-        let message = format!("the pointer at `{target}` is broken, so it is shown as text");
-        let expected = "`[words](target)` with nothing between `]` and `(`, or `{target}`";
-        let is_false = claims.iter().any(|claim| claim.has_test() && !claim.holds(picture));
-        return Some(BrokenPointer { problem: Problem::at(&[], message, expected), is_false });
-    }
-
-    // The brackets are ordinary prose, which may still contain a false claim, as in
-    // `(n1.term = 3)`. Only an opening bracket can begin one.
-    if bracket == "]" {
-        return None;
-    }
-    let problem = claims.iter().find_map(|claim| false_claim_in_prose(claim, picture))?;
-    Some(BrokenPointer { problem, is_false: true })
-}
-
-/// Like `false_claim`, but ignores anything except a meaningful test of a value in the picture.
-fn false_claim_in_prose(claim: &Claim, picture: &Picture) -> Option<Problem> {
-    let tests_shown_value =
-        claim.has_test() && picture.values(&claim.target).any(|value| value.is_some());
-    if !tests_shown_value || meaningless(claim, picture).is_some() {
-        return None;
-    }
-    false_claim(claim, picture)
-}
-
 /// Returns whether a claim holds only because its value is impossible, as `n1.role != banana` does.
 /// Such a claim gets only a warning.
 ///
@@ -303,8 +210,8 @@ pub(super) fn all_untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) 
     problems(phrase, picture, false_claim).into_iter().map(|problem| problem.under(path)).collect()
 }
 
-/// Lists the brackets that may be a broken pointer, the claims that cannot fail, and those that hold
-/// only with the letters that tables had up to 0.4.0.
+/// Lists the claims that hold only with the names of values from release 0.4.0, the brackets that
+/// may be a mistyped pointer, and the claims that cannot fail.
 pub(crate) fn doubtful(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
     let mut problems = Vec::new();
     for claim in phrase.pointers.iter().flatten() {

@@ -1,23 +1,19 @@
 //! Turns the records of a run's trace into *rows*: the arrows and event notes of a lesson's
 //! picture.
 //!
-//! A step's *cast* lists what to draw, and its nodes and clients are the picture's *actors*. The
-//! actor `store` stands for the whole cluster. An `Unseen` node shows only its messages that
-//! arrive.
-//!
-//! `Messages::observe` takes each record through these stages:
+//! A step's *cast* lists what to draw, such as the nodes n1 and n2 and `Messages(["vote"])`. Those
+//! nodes are the picture's *actors*, and `"vote"` is a `Filter`. `Messages::observe` takes each
+//! record through these stages:
 //!
 //! 1. `track` remembers what later rows need, such as when a request was first sent.
 //! 2. `read` makes a row with a label, such as `write A, again`.
-//! 3. The *filters* of the cast, as in `Messages(["vote"])`, *choose* the row if they match its
-//!    label. A `show` move in the lesson can replace the filters.
+//! 3. `matching_filters` compares the filters with that label.
 //! 4. The row is added if both its ends are actors, and `is_shown` accepts it.
-//!
-//! A row is *new* if the *latest moves*, which are those of the current page, have caused it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::background::Background;
+use super::filter::{Filter, label_to_match};
 use super::format::{Member, Part, Step, View};
 use super::parts::Reader;
 use super::picture::{Actor, Row, Trouble};
@@ -28,7 +24,7 @@ use crate::lab::trace_queries::exchanges::{self, DiagramEntry, End, EntryKind, M
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::protocols::facts::TimerPurpose;
 use crate::protocols::message_facts::MessageFacts;
-use crate::sim::client::{ANSWER, CALL};
+use crate::sim::client::CALL;
 use crate::sim::{
     Address, DecisionKind, EventId, EventKind, Instant, MessageSummary, Outcome, ProtocolEvent,
     Record, Refusal,
@@ -43,17 +39,18 @@ pub(super) struct Messages {
     /// Every label that a filter could have matched, for the warning about a filter that matches
     /// none.
     pub labels: BTreeSet<String>,
-    /// The filters of a `show` move, which replace those of the cast. Empty if there are none.
-    pub words: Vec<String>,
-    /// The filters that have chosen a message of the latest moves.
-    pub wanted: BTreeSet<String>,
-    /// When each node last received a message from one that is `Unseen`.
+    /// The filters of a `show` command in the lesson, which replace those of the cast. Empty if
+    /// there are none.
+    pub show_filters: Vec<String>,
+    /// The filters that have matched a message since the current page began.
+    pub matched_filters: BTreeSet<String>,
+    /// When each node last received a message from one that is `Unseen` (see `Source::is_unseen`).
     last_heard: BTreeMap<Address, Instant>,
     /// The traffic to leave out, unless it is lost.
     pub background: Option<Background>,
     /// The record that first sent each request, by client and serial number.
     first_sends: BTreeMap<(Address, u64), EventId>,
-    /// The clients that one node of a store has redirected to another.
+    /// The clients that one node has redirected to another, until they send their request there.
     redirected: BTreeSet<Address>,
     /// Why a voter refused a candidate, until its reply arrives.
     refusals: BTreeMap<(Address, Address), Refusal>,
@@ -69,13 +66,16 @@ pub(super) struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// Finds the actor for a node or a client: its own, or else the one for its whole group.
+    /// Finds the actor for a node or a client: its own, or else the one for its whole group. The
+    /// actor `store` is the whole cluster.
     fn actor_index(&self, who: Address) -> Option<usize> {
         let index_of = |id: &str| self.actors.iter().position(|actor| actor.id == id);
         let group = if who.is_node() { "store" } else { "clients" };
         index_of(&who.to_string()).or_else(|| index_of(group))
     }
 
+    /// Returns whether the cast hides a node, so that the learner sees only those of its messages
+    /// that arrive.
     fn is_unseen(&self, who: Address) -> bool {
         self.step.cast.contains(&Member::Unseen(who.to_string()))
     }
@@ -85,52 +85,9 @@ impl Source<'_> {
 struct UnplacedRow {
     /// The sender of a message, or the node or client at which an event happened.
     origin: Address,
-    /// The label by which a cast chooses the row.
+    /// The text that filters are compared with. It may be shorter than the row's label.
     name: String,
     row: Row,
-}
-
-/// Words that choose messages and events, such as `vote` or `Update * -> n4`.
-pub(super) struct Filter<'a> {
-    pub words: &'a str,
-    /// The sender and the receiver. `*` matches any.
-    ends: Option<[&'a str; 2]>,
-}
-
-impl Filter<'_> {
-    pub fn parse(text: &str) -> Filter<'_> {
-        if let Some((before_arrow, to)) = text.split_once(" -> ")
-            && let Some((words, from)) = before_arrow.rsplit_once(' ')
-        {
-            return Filter { words, ends: Some([from, to]) };
-        }
-        Filter { words: text, ends: None }
-    }
-
-    fn matches(&self, name: &str, row: &Row, from: Address) -> bool {
-        // `name` may lack the value that the shown label has (see `label_to_choose`). So a filter
-        // of several words may also match the shown label, but only in full.
-        let is_whole_label = self.words.contains(' ') && row.label == self.words;
-        if !name.contains(self.words) && !is_whole_label {
-            return false;
-        }
-
-        let Some([wanted_from, wanted_to]) = self.ends else { return true };
-        let to = if let EntryKind::Message(route) = row.what { Some(route.to) } else { None };
-        matches_end(wanted_from, Some(from)) && matches_end(wanted_to, to)
-    }
-}
-
-fn matches_end(wanted: &str, end: Option<Address>) -> bool {
-    wanted == "*" || end.is_some_and(|address| address.to_string() == wanted)
-}
-
-/// Returns the label by which `Messages` chooses a message. It has a value only if the message has
-/// a field for one, so that `Messages(["read"])` does not choose an `AppendEntries` with a read.
-fn label_to_choose(message: &MessageSummary, shown: &str) -> String {
-    let has_value = [&CALL, &ANSWER].contains(&message.kind)
-        || MessageFacts::of(message, None).value().is_some();
-    if has_value { shown } else { message_label::name(message) }.to_owned()
 }
 
 /// Returns where a message was lost, if it was.
@@ -167,7 +124,7 @@ impl Messages {
         for row in &mut self.rows {
             row.is_new = false;
         }
-        self.wanted.clear();
+        self.matched_filters.clear();
     }
 
     /// Adds a row for a changed value of an actor, such as `term 1 → 2`. The row goes before the
@@ -198,11 +155,11 @@ impl Messages {
         self.rows.drain(..excess);
     }
 
-    /// Lists the filters that choose a row. Those of a `show` move replace those of the cast.
+    /// Lists the filters that match a row. Those of a `show` command replace those of the cast.
     fn matching_filters(&self, step: &Step, name: &str, row: &Row, from: Address) -> Vec<String> {
         let matches = |filter: &&String| Filter::parse(filter).matches(name, row, from);
-        if !self.words.is_empty() {
-            return self.words.iter().filter(matches).cloned().collect();
+        if !self.show_filters.is_empty() {
+            return self.show_filters.iter().filter(matches).cloned().collect();
         }
 
         let mut matching = Vec::new();
@@ -229,8 +186,8 @@ impl Messages {
         }
     }
 
-    /// Lists the chosen messages that a script is holding back. They are still in flight.
-    pub fn held(&self, source: Source<'_>) -> Vec<Row> {
+    /// Lists the messages that match a filter, and that a script is holding back in flight.
+    pub fn held_back_rows(&self, source: Source<'_>) -> Vec<Row> {
         let session = source.session;
         let mut rows = Vec::new();
         for message in session.waiting().into_iter().filter(|message| message.is_held) {
@@ -253,9 +210,9 @@ impl Messages {
                 ..Row::new(from, vec![(to, None)], label.text)
             };
 
-            let name = label_to_choose(&message.detail, &row.label);
+            let name = label_to_match(&message.detail, &row.label);
             row.chosen_by = self.matching_filters(source.step, &name, &row, message.from);
-            if !row.chosen_by.is_empty() {
+            if row.matches_filter() {
                 rows.push(row);
             }
         }
@@ -341,7 +298,7 @@ impl Messages {
                 EntryKind::Message(route),
             ) => {
                 self.mark_retry(&mut row, origin, route, detail);
-                name = label_to_choose(detail, &row.label);
+                name = label_to_match(detail, &row.label);
                 row.short = Some(message_label::both_names(detail, None, &values).short);
                 self.annotate_message(&mut row, source, origin, route, detail);
             }
@@ -386,13 +343,13 @@ impl Messages {
         let is_forged = exchanges::forgers(session, route.sent, route.to).next().is_some();
         row.trouble = is_forged.then_some(Trouble::Forged);
 
-        // The details end with the reason that the message itself gives, which is only of use
-        // beside a log. If logs are shown, make it the remark, which is drawn even without the
-        // details. Otherwise remove it from the view with boxes.
+        // A message may give a reason of its own, at the end of its details. It makes sense only
+        // beside the nodes' logs.
         if let Some(reason) = facts.remark
             && !row.details.is_empty()
         {
             if step.has_part(&Part::Log) {
+                // A remark is drawn even where the details are not.
                 reason.clone_into(&mut row.remark);
             } else if step.view == View::Boxes {
                 row.details = row.details.replace(&format!(", {reason}"), "");
@@ -440,9 +397,9 @@ impl Messages {
 
         row.chosen_by = self.matching_filters(source.step, &name, &row, origin);
         if matches!(row.what, EntryKind::Message(_)) {
-            self.wanted.extend(row.chosen_by.clone());
+            self.matched_filters.extend(row.chosen_by.clone());
         }
-        if !row.chosen_by.is_empty() {
+        if row.matches_filter() {
             self.labels.insert(row.label.clone());
         }
         self.labels.insert(name);
@@ -460,7 +417,6 @@ impl Messages {
 
     /// Returns whether the scene shows a row whose actors are all in the cast.
     fn is_shown(&self, source: Source<'_>, row: &Row, origin: Address, record: EventId) -> bool {
-        let is_chosen = !row.chosen_by.is_empty();
         let is_background = |id| {
             self.background
                 .as_ref()
@@ -468,17 +424,23 @@ impl Messages {
         };
         match row.what {
             EntryKind::Message(route) => {
-                // Hide what the rest of the cast cannot know: any message to an `Unseen` node, and
-                // a lost one from it. Hide background traffic too, unless it is lost.
                 let is_lost = drop_point(route).is_some();
-                let is_unseen = source.is_unseen(route.to) || (is_lost && source.is_unseen(origin));
-                is_chosen && !is_unseen && (is_lost || !is_background(route.sent))
+                // The other nodes cannot know what an `Unseen` node receives, or which of its
+                // messages are lost.
+                if source.is_unseen(route.to) || (is_lost && source.is_unseen(origin)) {
+                    return false;
+                }
+                row.matches_filter() && (is_lost || !is_background(route.sent))
             }
-            // A node's crash, pause or restart is shown without being chosen.
-            EntryKind::ProcessState(_) if source.actors[row.from].id != "store" => {
-                !source.is_unseen(origin)
+            event => {
+                if source.is_unseen(origin) {
+                    return false;
+                }
+                // The crash, pause or restart of a single node needs no filter.
+                let is_process_change = matches!(event, EntryKind::ProcessState(_))
+                    && source.actors[row.from].id != "store";
+                is_process_change || (row.matches_filter() && !is_background(record))
             }
-            _ => is_chosen && !source.is_unseen(origin) && !is_background(record),
         }
     }
 }

@@ -14,13 +14,16 @@
 //!
 //! The public `Lesson` type cannot hold any of this, so `carrier` wraps a lesson in one.
 
+mod actors;
 mod background;
+mod broken_pointers;
 mod carrier;
 pub(crate) mod claim;
 mod conditions;
 mod description;
 mod evidence;
 pub(crate) mod film;
+mod filter;
 pub(crate) mod format;
 pub(crate) mod heartbeats;
 mod lint;
@@ -39,6 +42,7 @@ pub(crate) mod retry;
 mod retry_links;
 mod runs;
 pub(crate) mod script;
+mod script_cursor;
 mod series;
 mod services;
 mod tally;

@@ -14,17 +14,6 @@
 //! Written values are called `A`, `B` and so on. A part belongs to a node (`node_line`), to a
 //! client (`result`), or to a *group*, which is the whole store or all clients (`group_line`).
 //! Values come from the session, or from the `Tally` if only the trace has them.
-//!
-//! Some parts are copied from a *diagram*, a protocol's own drawing of its state. A diagram's `Body`
-//! is its content, without the title and caption. Only a body that is a table, with a row for each
-//! node, supplies parts: each column becomes a line.
-//!
-//! Finally, `Part::annotate` adds two facts to each line:
-//!
-//! - `values`: every value that the line can have. This is used to reject a lesson's claim about an
-//!   impossible value, such as `n1.role != banana`, which would always hold.
-//! - `is_state`: whether a change is shown with the old value, as in `follower → leader`. A count or
-//!   a timer changes too often for that.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -107,7 +96,8 @@ impl Part {
         })
     }
 
-    /// Returns whether the part is a state, whose changes are shown as `old → new`.
+    /// Returns whether the part is a state, whose changes are shown as in `follower → leader`. A
+    /// count or a timer changes too often for that.
     const fn shows_state(&self) -> bool {
         matches!(
             self,
@@ -127,7 +117,8 @@ impl Part {
         )
     }
 
-    /// Fills in which values a line of this part can have, and whether it shows a state.
+    /// Fills in which values a line of this part can have, and whether it shows a state. The values
+    /// serve to reject a claim such as `n1.role != banana`, which would always hold.
     fn annotate(&self, line: Line) -> Line {
         let is_state = self.shows_state() && matches!(line.cell, Cell::Text(..));
         Line { values: self.possible_values().unwrap_or(line.values), is_state, ..line }
@@ -144,7 +135,8 @@ fn join_or(words: impl Iterator<Item = String>, if_empty: &str) -> String {
     words.reduce(|joined, word| format!("{joined} {word}")).unwrap_or_else(|| if_empty.to_owned())
 }
 
-/// Makes a line for each wanted column of a node's row. Returns no lines unless `body` is a table.
+/// Makes a line for each wanted column of a node's row. `body` is the content of the protocol's own
+/// diagram of its state. Returns no lines unless it is a table, with a row for each node.
 fn column_lines(
     body: Option<&Body>,
     node: Address,
@@ -342,13 +334,13 @@ impl<'a> Reader<'a> {
     }
 
     fn node_line(&self, node: Address, part: &Part) -> Option<Line> {
-        let place = &self.world.places[node.index()];
+        let location = &self.world.places[node.index()];
         match part {
             Part::Disk => self.disk(node),
             Part::Vote => self.vote(node),
             Part::Voted => self.current_vote(node),
-            Part::Zone => Some(labelled("zone", &place.zone, ZONE_WIDTH)),
-            Part::Version => Some(labelled("version", &place.version, NUMBER_WIDTH)),
+            Part::Zone => Some(labelled("zone", &location.zone, ZONE_WIDTH)),
+            Part::Version => Some(labelled("version", &location.version, NUMBER_WIDTH)),
             Part::Fault => Some(self.fault(node)),
             Part::Sent => {
                 let count = self.tally.counts.sent.get(&node).unwrap_or(&0);

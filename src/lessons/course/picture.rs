@@ -9,9 +9,7 @@
 //! ```
 //!
 //! The *cast* is the list of things that the lesson asks to have drawn. The *latest moves* are the
-//! commands, such as `crash n1`, that the current page has played. A lesson's text refers to the
-//! picture by *targets* such as `n1.role`, which `Scene::value` looks up. The *chain* is the
-//! sequence of fault, error and failure, and a *gauge* is a measured value of an incident.
+//! commands, such as `crash n1`, that the current page has played.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,12 +28,13 @@ use crate::lab::trace_queries::standing::NodeRole;
 use crate::protocols::common::diagram::SlotStatus;
 use crate::sim::{Address, EventId, ProcessState, Span};
 
+/// The stages of the *chain* that leads from a fault to a failure.
 pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
 /// The index of `error` in `STAGES`.
 pub(super) const ERROR_STAGE: usize = 1;
 /// The index of `failure` in `STAGES`.
 pub(super) const FAILURE_STAGE: usize = 2;
-/// What the target of an incident's gauge starts with.
+/// The prefix by which a text refers to a *gauge*, a measured value of an incident: `map.routes`.
 pub(crate) const GAUGE: &str = "map.";
 const STATES: [&str; 3] = [
     state_word(ProcessState::Up),
@@ -176,9 +175,10 @@ pub(crate) struct Row {
     pub epoch: Option<u64>,
     /// The reason that it gives, or its request's ID. This is shown even if the details are not.
     pub remark: String,
-    /// The index of the stage of the chain that the part's new value is.
+    /// The index in `STAGES`, if the part's new value is the fault, the error or the failure.
     pub stage: Option<usize>,
-    /// Its record, or for a part, the last one before it was seen to have changed.
+    /// Its trace record. A change of a part has none, and gets one from about the time of the
+    /// change.
     pub at: EventId,
     pub what: EntryKind,
     pub trouble: Option<Trouble>,
@@ -257,6 +257,10 @@ impl Row {
             is_new: true,
         }
     }
+
+    pub(super) fn matches_filter(&self) -> bool {
+        !self.chosen_by.is_empty()
+    }
 }
 
 impl Line {
@@ -312,6 +316,7 @@ fn without_duplicates(texts: Vec<String>) -> Vec<String> {
     unique
 }
 
+// A lesson's text refers to a scene by *targets*, such as `n1.role`.
 impl Scene {
     /// Returns `target` without the name of this scene's run: `n1.role` for `left/n1.role`. Returns
     /// `None` if it names another run. A slash in a quoted text does not follow the name of a run.

@@ -1,21 +1,17 @@
-//! Follows the trace of one run, and reads it into the scenes of a lesson's picture.
+//! Follows the trace of one run, and reads it into the `Scene`s of a lesson's picture.
 //!
-//! A step's *cast* lists what to draw. A *scene* is what the cast shows of one run at one moment:
-//! *actors* (nodes, clients, services) with a `Line` for each *part* (a value such as the role),
-//! and *rows* (messages and events). *Moves* are the lesson's commands, such as `crash n1`.
+//! A step's *cast* lists what to draw, and a scene is what it shows of the run at one moment. The
+//! caller uses a `Recorder` in this order:
 //!
-//! The caller uses a `Recorder` in this order:
-//!
-//! 1. `begin_step` when the cast changes, to clear the rows and the counts.
-//! 2. `begin_moves` before each page's moves, so that their effects stand out as new.
+//! 1. `begin_step` when the cast changes, to clear the messages and the counts.
+//! 2. `begin_moves` before each page's *moves* (commands such as `crash n1`), so that their effects
+//!    stand out as new.
 //! 3. `capture` whenever the run has advanced, to get the current scene.
-//!
-//! For an incident, a `Day` is its run so far, a *place* is a box on its map, and a *gauge* is one
-//! of its measured values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::actors::{add_links, read_actors};
 use super::conditions::Conditions;
 use super::format::{Member, Model, Part, Series, Step, View};
 use super::heartbeats::{self, HeartbeatLog, Timeline};
@@ -26,19 +22,16 @@ use super::picture::{Actor, Chart, Day, Line, Row, Scene};
 use super::series::whole_seconds;
 use super::services::{Graph, Traffic};
 use super::tally::Tally;
-use super::tolerance;
-use super::values::{Values, Vocabulary};
+use super::values::Vocabulary;
 use crate::incidents::{self, IncidentRun};
 use crate::lab::Session;
 use crate::lab::session::diagram::{Body, Cell, NONE, Tone};
 use crate::lab::session::track_service_calls::WINDOW;
 use crate::lab::trace_queries::exchanges::EntryKind;
 use crate::lab::trace_queries::node_states::{LifelineState, StateHistory};
-use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::lab::trace_queries::service_traffic::Flow;
-use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Record, Span};
+use crate::sim::{EventId, FaultId, Instant, ProcessState, Record, Span};
 
-const GAUGE_WIDTH: usize = 4;
 /// The key of `names` for the wall of a partition.
 pub(super) const WALL: &str = "wall";
 
@@ -59,7 +52,7 @@ pub(super) struct Recorder {
     heartbeats: HeartbeatLog,
     traffic: Traffic,
     request: OneRequest,
-    /// What each part last showed, by its target, such as `n1.role`.
+    /// What each *part* (a value of a node or client) last showed, by an ID such as `n1.role`.
     shown: BTreeMap<String, Line>,
     /// The value of each part before the latest moves.
     before: BTreeMap<String, String>,
@@ -95,134 +88,6 @@ fn read_incident(session: &Session, step: &Step) -> Option<IncidentRun> {
     }
     let incident = incidents::of(session.scenario())?;
     Some(IncidentRun::from_session(incident, session))
-}
-
-fn gauge_line(day: &Day, label: &str, gauge: &str) -> Line {
-    let text = day.gauge(gauge).unwrap_or_default();
-    // Reserve room for the widest reading, such as `12 of 12`.
-    let width = match text.split_once(" of ") {
-        Some((_, total)) => 2 * total.len() + " of ".len(),
-        None => GAUGE_WIDTH,
-    };
-    Line { values: Values::Measure, ..Line::new(label, label, Cell::plain(text), width) }
-}
-
-/// Makes the actor for a place of an incident. Without an incident, it has no gauges.
-fn place_actor(day: Option<&Day>, name: &str, gauges: &[(String, String)]) -> Actor {
-    let lines = match day {
-        Some(day) => gauges.iter().map(|(label, gauge)| gauge_line(day, label, gauge)).collect(),
-        None => Vec::new(),
-    };
-    Actor::new(name, lines)
-}
-
-/// Makes the actor for a node or a client, unless the run has no such node.
-fn process_actor(reader: &Reader<'_>, id: &str, parts: &[Part]) -> Option<Actor> {
-    let address = id.parse().ok().filter(|address| reader.has(*address))?;
-    let lines = reader.lines(Some(address), parts);
-    Some(Actor { state: reader.state(address), ..Actor::new(id, lines) })
-}
-
-/// Makes the actors of a step's cast.
-fn read_actors(
-    session: &Session,
-    step: &Step,
-    reader: &Reader<'_>,
-    day: Option<&Day>,
-    graph: Option<&Graph<'_>>,
-) -> Vec<Actor> {
-    let mut actors = Vec::new();
-    for member in &step.cast {
-        match member {
-            Member::Client(id, parts) | Member::Node(id, parts) => {
-                actors.extend(process_actor(reader, id, parts));
-            }
-            Member::Nodes(ids, parts) => {
-                actors.extend(ids.iter().filter_map(|id| process_actor(reader, id, parts)));
-            }
-            Member::All(parts) => {
-                for node in (1..=session.scenario().nodes).map(Address::Node) {
-                    actors.extend(process_actor(reader, &node.to_string(), parts));
-                }
-            }
-            Member::Services(names, parts) => {
-                if let Some(graph) = graph {
-                    actors.extend(names.iter().map(|name| graph.actor(name, parts)));
-                }
-            }
-            Member::Tolerance { of, against, beyond } => {
-                for (protocol, assumes) in of {
-                    actors.extend(tolerance::actor(
-                        protocol,
-                        assumes,
-                        against,
-                        *beyond,
-                        &step.names,
-                    ));
-                }
-            }
-            Member::Unseen(id) => actors.push(Actor::new(id, Vec::new())),
-            Member::Store(parts) => actors.push(Actor::new("store", reader.lines(None, parts))),
-            Member::Clients(parts) => actors.push(Actor::new("clients", reader.lines(None, parts))),
-            Member::Place(name, gauges) => actors.push(place_actor(day, name, gauges)),
-            _ => {}
-        }
-    }
-
-    add_partitions(reader, &mut actors);
-    add_layout(step, reader, &mut actors);
-    actors
-}
-
-/// Notes each node's side of a partition, and whether one separates it from the actor before it.
-fn add_partitions(reader: &Reader<'_>, actors: &mut [Actor]) {
-    let nodes: Vec<Option<Address>> = actors.iter().map(Actor::node).collect();
-    for (index, actor) in actors.iter_mut().enumerate() {
-        let Some(node) = nodes[index] else { continue };
-        // A side is identified by the first actor that the node is not partitioned from.
-        actor.side =
-            nodes.iter().position(|other| other.is_some_and(|other| !reader.is_cut(node, other)));
-        if let Some(Some(previous)) = nodes[..index].last() {
-            actor.is_walled = reader.is_cut(*previous, node);
-        }
-    }
-}
-
-/// Gives each actor the seat, the zone and the name that the step asks for.
-fn add_layout(step: &Step, reader: &Reader<'_>, actors: &mut [Actor]) {
-    let has_zones = step.cast.contains(&Member::Zones);
-    for actor in actors {
-        actor.seat = step.seat(&actor.id);
-        if has_zones && let Some(node) = actor.node() {
-            actor.zone = Some(reader.world.places[node.index()].zone.clone());
-        }
-        if let Some(name) = step.names.get(&actor.id) {
-            actor.name.clone_from(name);
-        }
-    }
-}
-
-/// Adds a row for each link between two places of an incident.
-fn add_links(step: &Step, scene: &mut Scene) {
-    let Some(Day { run }) = &scene.day else { return };
-    let mut places_before = 0;
-    for member in &step.cast {
-        match member {
-            Member::Place(..) => places_before += 1,
-            // A link joins the place before it in the cast to the place after it, so it needs an
-            // actor on each side.
-            Member::Link(label, gauge) if (1..scene.actors.len()).contains(&places_before) => {
-                let is_broken = run.value(gauge, run.current_sample()) <= 0.0;
-                let to = vec![(places_before, is_broken.then_some(DropPoint::Link))];
-                scene.rows.get_or_insert_default().push(Row::new(
-                    places_before - 1,
-                    to,
-                    label.clone(),
-                ));
-            }
-            _ => {}
-        }
-    }
 }
 
 /// Lists the failure models of a cast with their notes, the widest first.
@@ -291,12 +156,12 @@ impl Recorder {
         self.tally.restart(session);
     }
 
-    /// Forgets the messages and changes so far. `words` replace the cast's message filters, unless
-    /// there are none.
-    pub fn show(&mut self, words: Vec<String>) {
+    /// Forgets the messages and changes so far. `filters` replace those of the cast, unless there
+    /// are none.
+    pub fn show(&mut self, filters: Vec<String>) {
         self.begin_moves();
         self.messages.rows.clear();
-        self.messages.words = words;
+        self.messages.show_filters = filters;
     }
 
     /// Forgets what the step before has shown and counted.
@@ -373,10 +238,10 @@ impl Recorder {
     /// Lists the records at which a lifeline needs a state: both ends of each row, the record before
     /// each of those, and the end of the run.
     fn lifeline_records(&self) -> BTreeSet<EventId> {
-        let mut records = BTreeSet::from([EventId(u32::MAX)]);
+        let end_of_run = EventId(u32::MAX);
+        let mut records = BTreeSet::from([end_of_run]);
         for row in &self.messages.rows {
-            let start =
-                if let EntryKind::Message(passage) = row.what { passage.sent } else { row.at };
+            let start = if let EntryKind::Message(route) = row.what { route.sent } else { row.at };
             for id in [start, row.at] {
                 records.insert(EventId(id.0.saturating_sub(1)));
                 records.insert(id);
@@ -500,8 +365,11 @@ impl Recorder {
         if has_rows(step) {
             record_rows(&mut self.messages, &mut self.request, source, graph.as_ref(), first);
         }
-        let held =
-            if step.view == View::Sequence { self.messages.held(source) } else { Vec::new() };
+        let held_back = if step.view == View::Sequence {
+            self.messages.held_back_rows(source)
+        } else {
+            Vec::new()
+        };
 
         // Add the traffic between services before the chain of fault, error and failure, whose
         // conditions may be about that traffic.
@@ -515,8 +383,8 @@ impl Recorder {
         self.note_changes(step.view, first, &mut scene.actors);
 
         if has_rows(step) {
-            scene.wanted.clone_from(&self.messages.wanted);
-            scene.rows = Some([self.messages.rows.clone(), held].concat());
+            scene.wanted.clone_from(&self.messages.matched_filters);
+            scene.rows = Some([self.messages.rows.clone(), held_back].concat());
         }
         self.conditions.add_marks(step, &mut scene);
         if matches!(step.view, View::Sequence | View::SequenceAndTable) {

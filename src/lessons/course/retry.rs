@@ -10,9 +10,10 @@ use std::sync::Arc;
 use super::format::{Beat, Choice, Step};
 use super::player::Player;
 use super::{CourseLesson, retry_links};
-use crate::lessons::format::{self as released, LessonStep};
+use crate::lessons::builtin::course_lessons;
+use crate::lessons::format::{Choice as BankChoice, LessonStep};
 use crate::lessons::tutor::shuffle_options;
-use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary, review_plan};
+use crate::lessons::{LessonProgress, glossary, review_plan};
 use crate::sim::rng::mix;
 
 /// Returns whether the bank has questions on the lesson with this name.
@@ -29,7 +30,7 @@ fn bold_terms(lessons: &[(&str, &str)]) -> BTreeSet<&'static str> {
 
 /// Returns the terms that the course introduces only after this lesson.
 fn untaught_terms(lesson: &str) -> BTreeSet<&'static str> {
-    let course = &LESSONS[..COURSE];
+    let course = course_lessons();
     let position = course.iter().position(|(name, _)| *name == lesson);
     let (taught, later) = course.split_at(position.map_or(0, |index| index + 1));
     &bold_terms(later) - &bold_terms(taught)
@@ -38,7 +39,7 @@ fn untaught_terms(lesson: &str) -> BTreeSet<&'static str> {
 /// Returns whether a question or one of its options uses any of these terms.
 fn uses_any_term(step: &LessonStep, terms: &BTreeSet<&str>) -> bool {
     let Some(asked) = step.asked() else { return false };
-    let texts = asked.options.iter().map(released::Choice::text).chain([asked.question]);
+    let texts = asked.options.iter().map(BankChoice::text).chain([asked.question]);
     texts.flat_map(glossary::terms_used_in).any(|term| terms.contains(&*term.name))
 }
 
@@ -50,7 +51,7 @@ fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
         ranked.extend(retry_links::same_point(lesson, missed.beat).iter().copied().enumerate());
     }
     ranked.sort_by_key(|(rank, _)| *rank);
-    let bank = &review_plan::bank().beats;
+    let bank = review_plan::bank().steps();
     ranked.iter().filter_map(|(_, name)| bank.iter().find(|step| step.name() == *name)).collect()
 }
 
@@ -70,7 +71,7 @@ pub(super) fn questions(lesson: &str, player: &Player) -> Vec<&'static LessonSte
     questions
 }
 
-fn to_choice(option: &released::Choice) -> Choice {
+fn to_choice(option: &BankChoice) -> Choice {
     let text = option.text().to_owned();
     if option.is_right() {
         Choice::Right(text, option.why().to_owned())
@@ -79,7 +80,8 @@ fn to_choice(option: &released::Choice) -> Choice {
     }
 }
 
-/// Turns a question of the bank into a beat. All but its last sentence become the introduction.
+/// Turns a question of the bank into a `Beat`, which is one page of a lesson of the course. All but
+/// its last sentence become the introduction.
 fn to_beat(step: &LessonStep) -> Option<Beat> {
     let asked = step.asked()?;
     let last_sentence_start = asked.question.rfind(". ").map_or(0, |stop| stop + ". ".len());

@@ -1,15 +1,12 @@
 //! Carries out a lesson's *moves*, such as `crash n1` or `run 2s`, and records what they show.
 //!
-//! A step of a lesson has one run, or several *variants* side by side. `Runs::start` creates them
-//! and plays the step's setup. `Runs::play` then plays the moves of one *beat* (a page) in each
-//! run. It captures a *scene* of the step's *cast* (the things to draw) whenever the run advances,
-//! and picks a few of those scenes as the frames of an animation.
+//! A step of a lesson has one run, or several `Variant`s side by side. `Runs::start` creates them
+//! and plays the step's setup. `Runs::play` then plays the moves of one `Beat` (a page) in each
+//! run. It captures a `Scene` whenever the run advances, and picks a few of those scenes as the
+//! frames of an animation.
 //!
-//! A run is *directed* while the moves control its timers. Then a move lasts until no message is
-//! left to deliver. `run` and `wait` last for their given time instead.
-//!
-//! An incident may come with a *stored run*, whose measurements are read in place of simulating it.
-//! The session catches up only when a move or the cast needs more than those measurements.
+//! While the clock is stopped (`Session::is_directed`), a move lasts until no message is left to
+//! deliver. `run` and `wait` last for their given time instead.
 
 use std::collections::BTreeSet;
 
@@ -65,7 +62,10 @@ impl TimedMove {
     }
 }
 
-/// The stored run of an incident, and the time that the lesson has reached in it.
+/// The measurements that ship with an incident, and the time that the lesson has reached in them.
+///
+/// They are read in place of simulating the incident. The session catches up only when a move or
+/// the picture needs more than those measurements.
 #[derive(Clone, Debug)]
 struct StoredRun {
     run: IncidentRun,
@@ -203,13 +203,13 @@ impl Run {
         let mut run = Run { session, recorder, timed_move: None, stored, meter: meter.clone() };
         // A service graph's clients must run from the start, for an incident to keep its times.
         if run.session.scenario().services().is_none() {
-            run.say(&Sentence::StopClock);
+            run.apply_sentence(&Sentence::StopClock);
         }
         run
     }
 
     /// Carries out a sentence of the script language.
-    fn say(&mut self, sentence: &Sentence) {
+    fn apply_sentence(&mut self, sentence: &Sentence) {
         self.session.apply(RunCommand::say(sentence));
     }
 
@@ -269,14 +269,14 @@ impl Run {
         match next_move {
             Move::Say(sentence) => {
                 self.session.try_sentence(&sentence.to_string())?;
-                self.say(&sentence);
+                self.apply_sentence(&sentence);
                 if let Sentence::Wait(length) = sentence {
                     self.timed_move = Some(TimedMove::new(self.session.clock(), length));
                 }
             }
             Move::Run(length) => {
                 if self.session.is_directed() {
-                    self.say(&Sentence::StartClock);
+                    self.apply_sentence(&Sentence::StartClock);
                 }
                 self.timed_move = Some(TimedMove::new(self.clock(), length));
             }
@@ -349,7 +349,7 @@ impl Run {
     fn cancel_timed_move(&mut self) {
         let cancelled = self.timed_move.take();
         if cancelled.is_some() && self.session.is_directed() {
-            self.say(&Sentence::StopClock);
+            self.apply_sentence(&Sentence::StopClock);
         }
     }
 
@@ -472,7 +472,7 @@ impl Runs {
 
         let setup = step.setup_moves();
         let recording = runs.record(lesson, step, setup);
-        // What follows a `show` stays in the picture.
+        // The setup's messages are cleared, unless it has a `show` move to keep those after it.
         let has_show =
             setup.iter().any(|line| matches!(Move::read(line, lesson), Ok((_, Move::Show(_)))));
         if !has_show {

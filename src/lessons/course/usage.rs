@@ -1,13 +1,11 @@
-//! Finds what a lesson asks to have drawn, but none of its runs ever shows.
+//! Finds what a lesson asks to have drawn, but none of its runs ever shows, such as a node that the
+//! run does not have.
 //!
-//! A step's *cast* lists what to draw. Each item is a *member*, such as a node, and has *parts*,
-//! such as its role. A step can also have a *chain* (the fault, the error and the failure), *marks*
-//! (labels on nodes that meet a condition), *seats* (positions of boxes) and *names* (labels to
-//! show for IDs).
-//!
-//! Whether these refer to anything is known only after playing. So `Usage::observe` is called for
-//! each *beat* (page) with the outcome of every choice, and collects what each step showed in a
-//! `Seen`. Then `errors`, `warnings` and `misplaced_pointers` compare the lesson with that.
+//! A step's *cast* lists what to draw. Each item is a `Member`, such as a node, and has `Part`s,
+//! such as its role. Whether these refer to anything is known only after playing. So
+//! `Usage::observe` is called for each `Beat` (page) with the outcome of every choice, and collects
+//! what each step showed in a `Seen`. Then `errors`, `warnings` and `misplaced_pointers` compare
+//! the lesson with what was seen.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -17,9 +15,9 @@ use super::CourseLesson;
 use super::claim::Claim;
 use super::conditions::message_words;
 use super::evidence::{doubtful, is_target, meaningless};
+use super::filter::Filter;
 use super::format::ChoiceTexts;
 use super::format::{Beat, Member, Part, Step, path};
-use super::messages::Filter;
 use super::moves::Move;
 use super::picture::Picture;
 use super::player::{Player, Reply, Turn};
@@ -51,7 +49,7 @@ struct Seen {
     properties: BTreeSet<&'static str>,
     has_curve: bool,
     has_timeline: bool,
-    /// For each claim of the chain and the marks, whether it made sense in some picture.
+    /// The results of `check_conditions` for each picture.
     conditions: Vec<Check<String>>,
     /// For each node or client of the cast, whether some run has it.
     members: Vec<Check<Address>>,
@@ -236,7 +234,8 @@ fn check_position(cast: &[Member], index: usize) -> Checked {
     }
 }
 
-/// Checks that the claims of a step's chain and marks are about something in a picture.
+/// Checks that the conditions of a step are about something in a picture. Its `chain` has one for
+/// each of the fault, the error and the failure. A `Mark` has those under which it labels a node.
 fn check_conditions(step: &Step, picture: &Picture) -> Vec<Check<String>> {
     let mut checks = Vec::new();
     for (_, conditions) in &step.chain {
@@ -306,7 +305,7 @@ impl Seen {
         self
     }
 
-    /// Checks that a step's `seats`, if it has any, name each actor exactly once.
+    /// Checks that a step's `seats`, the grid of its boxes, name each actor exactly once.
     fn check_seats(&self, step: &Step) -> Checked {
         if step.seats.is_empty() {
             return Ok(());
@@ -507,7 +506,7 @@ impl Usage {
         problems
     }
 
-    /// Lists the keys of `names` that rename nothing.
+    /// Lists the keys of a step's `names`, its display names by ID, that rename nothing.
     fn unused_names(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         for group in self.step_groups(|a, b| a.names == b.names) {

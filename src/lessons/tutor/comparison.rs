@@ -65,6 +65,11 @@ impl Beside {
         }
     }
 
+    /// Returns whether the view has only the main run. A question uses such a view to hide nodes.
+    fn has_single_run(&self) -> bool {
+        self.others.is_empty()
+    }
+
     /// Returns a sentence that says up to what time the compared runs are identical.
     pub fn told(&self, now: Instant) -> String {
         if self.has_stopped && self.stops_at_divergence {
@@ -161,9 +166,8 @@ impl Tutor {
     /// Returns the runs to display side by side, if any.
     pub fn beside(&self) -> Option<&Beside> {
         let comparison = self.compared_runs.as_ref()?;
-        // A question that hides nodes uses the side-by-side view with only one run. Once the
-        // question is answered, return `None`, so that the normal view reveals those nodes.
-        let is_revealed = comparison.others.is_empty() && !self.has_open_question();
+        // Once a question that hides nodes is answered, the normal view reveals those nodes.
+        let is_revealed = comparison.has_single_run() && !self.has_open_question();
         if is_revealed || self.is_free_play() { None } else { Some(comparison) }
     }
 
@@ -204,9 +208,8 @@ impl Tutor {
     pub fn names_beside(&self) -> Vec<String> {
         let Some(comparison) = &self.compared_runs else { return Vec::new() };
         // If a node is hidden, a run's name could say what was done to that node.
-        let hides_names = !comparison.hidden.is_empty()
-            && !comparison.others.is_empty()
-            && self.has_open_question();
+        let hides_nodes = !comparison.hidden.is_empty();
+        let hides_names = hides_nodes && !comparison.has_single_run() && self.has_open_question();
         if !hides_names {
             return comparison.names.iter().map(|name| name.replace('_', " ")).collect();
         }

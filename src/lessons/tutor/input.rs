@@ -1,22 +1,21 @@
 //! Handles the learner's input: answering a question, asking for a hint, skipping, and moving
-//! between steps.
+//! between steps. [`Tutor::step`] dispatches each input.
 //!
 //! A question takes up to three inputs: the digit of an option, the digit of a confidence level,
-//! and, if it asks for one, a reason. *Free play* leaves the lesson to experiment with its run.
-//!
-//! [`Tutor::step`] dispatches each input. A multiple-choice question moves through these states, of
-//! which those in brackets are optional:
+//! and, if it asks for one, a reason. It moves through these states, of which those in brackets are
+//! optional:
 //!
 //! ```text
 //! Open -> AwaitingConfidence -> [AwaitingReason] -> [PlayingOutcome] -> Complete
 //! ```
 //!
 //! Before answering, the learner may run *probes*: experiments whose run temporarily replaces the
-//! question's run. Messages to the learner call free play "the lab".
+//! question's run. In *free play*, which the screen calls "the lab", they leave the lesson to
+//! experiment with its run.
 
 use super::{CONFIDENCE_MAX, Input, StepState, Tutor};
 use crate::lab::{Seek, Session};
-use crate::lessons::format::{LessonStep, Tag};
+use crate::lessons::format::{LessonStep, Tag, Task};
 use crate::lessons::progress::{Answer, REASON_CHARS_MAX};
 use crate::sim::Instant;
 
@@ -163,8 +162,10 @@ impl Tutor {
     }
 
     fn next(&mut self, session: &mut Session) -> Result<(), &'static str> {
+        if self.is_finished {
+            return Err("this is the end of the lesson");
+        }
         match self.step_state {
-            _ if self.is_finished => Err("this is the end of the lesson"),
             StepState::Complete | StepState::EventMissed => {
                 self.finish_step(session);
                 Ok(())
@@ -176,51 +177,66 @@ impl Tutor {
 
     /// Returns a message that tells the learner what to do before continuing.
     pub fn first(&self) -> &'static str {
-        match (self.current_step(), self.step_state) {
-            (LessonStep::Classify(_), _) => {
-                "first press the number of a class, then that of a role"
-            }
-            (_, StepState::AwaitingConfidence(_)) => "first say how sure you are: press 1, 2 or 3",
-            // `completes_at` is set once the learner's commands are known to meet the goal.
-            (LessonStep::Do(_), _) if self.completes_at.is_some() => {
-                "wait for it to happen, or press x to skip ahead"
-            }
-            (LessonStep::Do(task), _) if self.hints_shown == task.hints.len() => {
-                "complete the task first; r restarts it, x shows how"
-            }
-            (LessonStep::Do(_), _) => "complete the task first; i gives a hint, x shows how",
-            _ if self.is_clock_running() => "wait for the outcome, or press x to skip ahead",
-            (LessonStep::Label(_), _) => "first name it: press 1, 2 or 3",
-            _ if self.withholds_feedback() => {
-                "press the number of a choice; x skips the question, and counts as wrong"
-            }
-            (step, _) if self.is_check(step) => {
-                "press the number of a choice; x shows the answer, and counts as wrong"
-            }
-            _ => "press the number of a choice; x shows the answer",
+        let step = self.current_step();
+        if matches!(step, LessonStep::Classify(_)) {
+            return "first press the number of a class, then that of a role";
+        }
+        if matches!(self.step_state, StepState::AwaitingConfidence(_)) {
+            return "first say how sure you are: press 1, 2 or 3";
+        }
+        if let LessonStep::Do(task) = step {
+            return self.task_reminder(task);
+        }
+        if self.is_clock_running() {
+            return "wait for the outcome, or press x to skip ahead";
+        }
+        self.question_reminder(step)
+    }
+
+    fn task_reminder(&self, task: &Task) -> &'static str {
+        if self.will_complete() {
+            "wait for it to happen, or press x to skip ahead"
+        } else if self.hints_shown == task.hints.len() {
+            "complete the task first; r restarts it, x shows how"
+        } else {
+            "complete the task first; i gives a hint, x shows how"
+        }
+    }
+
+    fn question_reminder(&self, step: &LessonStep) -> &'static str {
+        if matches!(step, LessonStep::Label(_)) {
+            "first name it: press 1, 2 or 3"
+        } else if self.withholds_feedback() {
+            "press the number of a choice; x skips the question, and counts as wrong"
+        } else if self.is_check(step) {
+            "press the number of a choice; x shows the answer, and counts as wrong"
+        } else {
+            "press the number of a choice; x shows the answer"
         }
     }
 
     /// Skips what the step is waiting for: fast-forwards a run, shows a task's solution, or leaves
     /// a question unanswered.
     fn skip(&mut self, session: &mut Session) -> Result<(), &'static str> {
-        match (self.current_step(), self.step_state) {
-            (_, StepState::Complete | StepState::EventMissed) => {
-                return Err("there is nothing to skip");
-            }
+        if self.is_closed() {
+            return Err("there is nothing to skip");
+        }
+        let is_playing =
+            self.step_state == StepState::PlayingOutcome || self.is_comparison_running();
+        match self.current_step() {
             // Showing a solution would replace the learner's own, which is about to succeed.
-            (LessonStep::Do(_), _) if let Some(end) = self.completes_at => {
+            LessonStep::Do(_) if let Some(end) = self.completes_at => {
                 self.advance(session, end, u64::MAX);
             }
-            (LessonStep::Do(_), _) => {
+            LessonStep::Do(_) => {
                 self.show_first_solution(session)?;
                 self.last_shown_task = Some(self.step_index);
             }
-            (LessonStep::Watch(watch), _) => {
+            LessonStep::Watch(watch) => {
                 let end = self.step_start_snapshot().clock() + watch.limit;
                 self.advance(session, end, u64::MAX);
             }
-            (_, state) if state == StepState::PlayingOutcome || self.is_comparison_running() => {
+            _ if is_playing => {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
             }
             _ => {

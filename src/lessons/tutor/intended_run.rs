@@ -39,7 +39,8 @@ impl Tutor {
             Some(left) => left == 0,
             None => self.commands_in_step(session).len() >= commands_needed(task),
         };
-        has_used_all_commands && self.completes_at.is_none() && !self.is_closed()
+        let meets_goal = self.will_complete() || self.is_closed();
+        has_used_all_commands && !meets_goal
     }
 
     /// Takes the pending message for the learner, which says that their run has been replaced.

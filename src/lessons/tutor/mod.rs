@@ -55,7 +55,7 @@ pub(super) enum StepState {
     /// The lesson step is waiting for the learner's input or for an event in the run.
     Open,
     /// The learner selected the answer option with this index, and must now say how confident they
-    /// are.
+    /// are. In a `Classify` step, it is the index of a failure class, and the event's role is next.
     AwaitingConfidence(usize),
     /// The answer is final, and the learner may type a justification.
     AwaitingReason,
@@ -63,7 +63,8 @@ pub(super) enum StepState {
     PlayingOutcome,
     /// The step is complete, and the learner may continue.
     Complete,
-    /// The event that the lesson step expected did not occur in the run.
+    /// The event that the lesson step expected did not occur in the run. In a `Choose` step, the
+    /// rerun missed the goal.
     EventMissed,
 }
 
@@ -220,6 +221,17 @@ impl Tutor {
     /// Returns whether the learner has left the lesson to experiment freely with its run.
     const fn is_free_play(&self) -> bool {
         self.saved_run.is_some()
+    }
+
+    /// Returns whether simulating ahead has shown that the step will end without further input, for
+    /// example because the learner's faults are going to meet a task's goal.
+    const fn will_complete(&self) -> bool {
+        self.completes_at.is_some()
+    }
+
+    /// Returns whether a single question is being asked again, for spaced review.
+    const fn is_review(&self) -> bool {
+        self.review_end.is_some()
     }
 
     /// Returns whether an exam is in progress, whose feedback comes at the end.

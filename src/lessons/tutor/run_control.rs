@@ -92,13 +92,15 @@ impl Tutor {
     /// stores that time in `completes_at`.
     pub(super) fn simulate_ahead(&mut self, session: &Session) {
         self.completes_at = None;
-        // Skip the work if no caller needs the time, if the clock is stopped or rewound, or if a
-        // comparison is running, whose stop time is known already.
-        if !self.simulates_ahead
-            || !self.is_clock_running()
-            || self.is_comparison_running()
-            || session.in_past()
-        {
+        if !self.simulates_ahead {
+            return;
+        }
+        // Nothing is about to happen while the clock is stopped or the run is rewound.
+        if !self.is_clock_running() || session.in_past() {
+            return;
+        }
+        // The stop time of a comparison is known already.
+        if self.is_comparison_running() {
             return;
         }
         let end = match self.current_step() {
@@ -181,28 +183,48 @@ impl Tutor {
         if self.is_free_play() {
             return Ok(());
         }
-        match (self.current_step(), self.step_state) {
-            _ if self.is_finished => Err("the lesson is over; F continues this run in the lab"),
-            (LessonStep::Do(_), StepState::Open) => {
-                let task_start = self.step_start_snapshot().position();
-                if session.in_past() && session.position().moves < task_start.moves {
-                    return Err("this is before the task began; End returns to the present");
+        if self.is_finished {
+            return Err("the lesson is over; F continues this run in the lab");
+        }
+        match self.current_step() {
+            LessonStep::Do(_) => self.may_act_in_task(session),
+            LessonStep::Predict(_) => Err(match self.step_state {
+                StepState::AwaitingConfidence(_) => {
+                    "say how sure you are before you inject a fault"
                 }
-                if self.faults_left(session) == Some(0) {
-                    return Err("you have used all the faults allowed; r restarts the task");
-                }
-                Ok(())
-            }
-            (LessonStep::Do(_), _) => Err("the task is done; Enter continues"),
-            (LessonStep::Predict(_), StepState::AwaitingConfidence(_)) => {
-                Err("say how sure you are before you inject a fault")
-            }
-            (LessonStep::Predict(_), _) => Err("make a prediction before you inject a fault"),
-            (LessonStep::Watch(_), StepState::Open) => Err("let this step finish first"),
-            (_, StepState::PlayingOutcome) => Err("let this step finish first"),
-            _ if self.is_comparison_running() => Err("let this step finish first"),
-            _ if self.withholds_feedback() => Err("there are no faults to inject in an exam"),
-            _ => Err("no task yet; F leaves the lesson to play freely"),
+                _ => "make a prediction before you inject a fault",
+            }),
+            _ => Err(self.why_no_commands()),
+        }
+    }
+
+    fn may_act_in_task(&self, session: &Session) -> Result<(), &'static str> {
+        if self.step_state != StepState::Open {
+            return Err("the task is done; Enter continues");
+        }
+        let task_start = self.step_start_snapshot().position();
+        if session.in_past() && session.position().moves < task_start.moves {
+            return Err("this is before the task began; End returns to the present");
+        }
+        if self.faults_left(session) == Some(0) {
+            return Err("you have used all the faults allowed; r restarts the task");
+        }
+        Ok(())
+    }
+
+    /// Says why a step that is neither a task nor a prediction accepts no commands.
+    fn why_no_commands(&self) -> &'static str {
+        let is_watching = matches!(self.current_step(), LessonStep::Watch(_))
+            && self.step_state == StepState::Open;
+        let is_playing = is_watching
+            || self.step_state == StepState::PlayingOutcome
+            || self.is_comparison_running();
+        if is_playing {
+            "let this step finish first"
+        } else if self.withholds_feedback() {
+            "there are no faults to inject in an exam"
+        } else {
+            "no task yet; F leaves the lesson to play freely"
         }
     }
 

@@ -44,7 +44,7 @@ pub(crate) fn shuffle_options(step: &mut LessonStep, seed: u64) {
 
 /// Keeps half of the questions that belong to a pair. A learner's attempts alternate between
 /// the halves, so that no attempt repeats a question of the one before.
-fn draw_half(steps: &mut Vec<LessonStep>, attempts: u32, salt: u32) {
+fn keep_half_of_pairs(steps: &mut Vec<LessonStep>, attempts: u32, salt: u32) {
     let names = steps.iter().map(LessonStep::name);
     let mut pool: Vec<String> =
         names.filter(|name| has_twin(steps, name)).map(str::to_owned).collect();
@@ -76,7 +76,7 @@ const fn first_seed(attempts: u32, salt: u32) -> u64 {
 /// Returns the questions and options of the exam in their order after this many attempts.
 pub(super) fn exam_paper(mut lesson: Lesson, attempts: u32, salt: u32) -> Lesson {
     let seed = first_seed(attempts, salt);
-    draw_half(&mut lesson.beats, attempts, salt);
+    keep_half_of_pairs(&mut lesson.beats, attempts, salt);
     for step in &mut lesson.beats {
         shuffle_options(step, seed);
     }

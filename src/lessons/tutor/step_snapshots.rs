@@ -74,7 +74,7 @@ impl Tutor {
         self.withhold_feedback(session);
         self.finished_steps.truncate(self.step_index);
         self.finished_steps.push(Step::of(self.step_start_snapshot(), session));
-        // Such a step leaves the main run unchanged, so there is no final state to continue from.
+        // A step with runs of its own leaves the main run unchanged, so there is nothing to save.
         if self.lesson.uses_side_runs(self.step_index) {
             return;
         }

@@ -20,9 +20,8 @@ impl Tutor {
 
         let is_mid_answer =
             matches!(self.step_state, StepState::AwaitingConfidence(_) | StepState::AwaitingReason);
-        // Offer the previous step, except in a review of a single question (`review_end`) or in the
-        // middle of an answer.
-        if self.step_index > 0 && self.review_end.is_none() && !is_mid_answer {
+        let has_previous_step = self.step_index > 0 && !self.is_review();
+        if has_previous_step && !is_mid_answer {
             offers.push(offer(Input::Back, "backspace", "back"));
         }
         // Offer free play, except while the learner is typing a reason or taking an exam.
@@ -40,7 +39,9 @@ impl Tutor {
             ],
             StepState::AwaitingReason => vec![offer(Input::Reason(String::new()), "enter", "done")],
             StepState::PlayingOutcome => vec![offer(Input::Skip, "x", "skip ahead")],
-            _ if self.is_finished => Vec::new(),
+            StepState::Open | StepState::Complete | StepState::EventMissed if self.is_finished => {
+                Vec::new()
+            }
             StepState::Complete => vec![offer(Input::Next, "enter", "next")],
             StepState::EventMissed => vec![
                 offer(Input::Next, "enter", "next"),
@@ -97,8 +98,7 @@ impl Tutor {
     }
 
     fn task_actions(&self, task: &Task) -> Vec<Offer> {
-        // `completes_at` is set once simulating ahead has shown that the goal will be met.
-        let will_succeed = self.completes_at.is_some();
+        let will_succeed = self.will_complete();
         let mut offers = Vec::new();
         if self.hints_shown < task.hints.len() && !will_succeed {
             offers.push(offer(Input::Hint, "i", "hint"));

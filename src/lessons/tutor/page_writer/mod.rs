@@ -158,8 +158,7 @@ impl PageWriter<'_> {
 
     fn write_current_step(&mut self) {
         let step = self.tutor.current_step();
-        let is_review = self.tutor.review_end.is_some();
-        if is_review
+        if self.tutor.is_review()
             && self.tutor.has_open_question()
             && let Some(intro) = step.review_intro()
         {
@@ -213,19 +212,18 @@ impl PageWriter<'_> {
             text = format!("{text} **Faults left: {left} of {limit}.**");
         }
         self.blocks.push(Block::Task { text, done: false });
-        // Whether the goal will be met is known only by simulating ahead. If it will,
-        // `completes_at` is set, and hints are no longer needed.
+        // Whether the goal will be met is known only by simulating ahead.
         if self.tutor.has_acted && self.tutor.simulates_ahead {
             self.blocks.push(Block::Text(self.task_status(task)));
         }
-        if self.tutor.completes_at.is_none() {
+        if !self.tutor.will_complete() {
             self.write_hints(&task.hints);
         }
     }
 
     /// Says whether what the learner has done so far will meet the task's goal.
     fn task_status(&self, task: &Task) -> String {
-        if self.tutor.completes_at.is_some() {
+        if self.tutor.will_complete() {
             return GOAL_WILL_BE_MET.to_owned();
         }
         let is_missed = self.tutor.has_missed_goal(self.session);
@@ -268,7 +266,7 @@ impl PageWriter<'_> {
             self.write_quoting_feedback(prediction, self.tutor.answers.get(prediction.name));
             // When a single question is reviewed, stop after the feedback. The remaining text may
             // refer to lesson steps that the review skipped.
-            if self.tutor.review_end.is_some() {
+            if self.tutor.is_review() {
                 return;
             }
             templates.extend(
