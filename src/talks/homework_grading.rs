@@ -1,19 +1,18 @@
-//! Grades homework submitted as a replay token, by replaying the run and checking its verdicts.
+//! Grades (*marks*) homework that is submitted as a replay token, by replaying the run.
 //!
-//! An exercise names a scenario, the verdicts that the run must reach, and a limit on the student's
-//! *actions*. An action is an injected fault or a change to a switch (a feature toggle).
-//!
-//! A *verdict* says whether one property, such as linearizability, held in the run. To *mark* a run
-//! is to grade it, in three stages:
+//! There are three stages:
 //!
 //! 1. Check that the run is of the exercise's scenario (`mark_wrong_scenario`).
-//! 2. Check the limits on the student's actions (`broken_rules`).
-//! 3. Compare the verdicts with the exercise's expectations (`explain_expectation`).
+//! 2. Check the limits on the student's *actions*, which are injected faults and changed switches
+//!    (`broken_rules`).
+//! 3. Check that each property, such as linearizability, has the `Verdict` that the exercise
+//!    expects (`explain_expectation`).
 //!
 //! Each unmet requirement becomes a sentence, such as "The exercise allows at most 1 fault, but the
 //! run has 2." A run passes if there is no such sentence.
 
 use super::format::Homework;
+use super::gray_check::why_not_gray;
 use super::near_miss;
 use crate::english;
 use crate::faults;
@@ -21,12 +20,11 @@ use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::scenario::{Expectation, Scenario, builtin};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, Origin, RunCommand, Seek, Session, read_scenario};
-use crate::oracles::display_names::{self, FailureClass};
+use crate::oracles::display_names;
 use crate::oracles::errors::gray_failure;
-use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, State, Verdict};
+use crate::sim::Span;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
-use crate::sim::{EventId, Span};
 
 /// The scenarios of the exercises that were set on the scenario `steady` in release 0.4.0. These
 /// exercises also accept a run of `steady`, so that runs from that release keep their grades.
@@ -45,8 +43,8 @@ pub struct Marked {
     pub broke: Vec<&'static str>,
 }
 
-/// Whether a run must have tested a property for the expectation `Held` to be met. This is required
-/// since release 0.4.0.
+/// Whether a run must have tested a property for the expectation `Held` to be met. A run without
+/// requests, for example, has not tested availability. This is required since release 0.4.0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Evidence {
     Required,
@@ -117,7 +115,7 @@ impl Homework {
         if session.commands().is_empty() {
             return Some("Try something. This row will say what is still missing.".to_owned());
         }
-        Some(first.missing.map_or(first.rule, str::to_owned))
+        Some(first.hint.map_or(first.rule, str::to_owned))
     }
 }
 
@@ -126,13 +124,13 @@ struct Unmet {
     /// A sentence that states the requirement, and how the run falls short of it.
     rule: String,
     /// A hint at the condition that the student has yet to bring about, if that is known.
-    missing: Option<&'static str>,
+    hint: Option<&'static str>,
 }
 
 impl Unmet {
     fn into_text(self) -> String {
-        match self.missing {
-            Some(missing) => format!("{} {missing}", self.rule),
+        match self.hint {
+            Some(hint) => format!("{} {hint}", self.rule),
             None => self.rule,
         }
     }
@@ -207,19 +205,19 @@ fn unmet_requirements(session: &Session, homework: &Homework, evidence: Evidence
     {
         rules.push(format!("The run cannot be judged, because {why}."));
     }
-    let mut unmet: Vec<_> = rules.into_iter().map(|rule| Unmet { rule, missing: None }).collect();
+    let mut unmet: Vec<_> = rules.into_iter().map(|rule| Unmet { rule, hint: None }).collect();
 
     let verdicts = session.verdicts();
     for expected in homework.expect.iter().filter(|expected| !expected.is_met(&verdicts)) {
         let Some(rule) = explain_expectation(expected, session, &verdicts) else { continue };
         // Add a hint only for a required violation, and only once the student has tried something.
-        let missing = match expected {
+        let hint = match expected {
             Expectation::Violated(_) if actions > 0 => {
                 near_miss::of(expected.property(), session, &verdicts)
             }
             _ => None,
         };
-        unmet.push(Unmet { rule, missing });
+        unmet.push(Unmet { rule, hint });
     }
     unmet
 }
@@ -279,85 +277,30 @@ fn explain_expectation(
     })
 }
 
-/// Returns the reason why a submitted run does not show a gray failure, or `None` if it does.
-///
-/// Any failure counts as gray if the health checks keep passing, even a stale read. This is broader
-/// than the gray-failure oracle, which detects only requests that time out or are often slow.
-fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
-    let truth = session.panel().truth();
-    let monitors = truth.observed_health().monitors();
-    let Some(detection_time) = monitors.iter().map(|monitor| monitor.within).max() else {
-        return Some("the run has no health check");
-    };
-    if was_any_node_reported(session) {
-        return Some("a health check reports a node as unhealthy");
-    }
-    // `changed` is the event of a node's last change of process state, or the default if it had
-    // none.
-    let has_crash_or_pause =
-        truth.members().any(|(_, member)| member.changed != EventId::default());
-    if has_crash_or_pause {
-        return Some("a node crashes or pauses, so it cannot respond to health checks");
-    }
-
-    let failures: Vec<&Verdict> = verdicts
-        .iter()
-        .filter(|verdict| verdict.grade == Severity::Failure && verdict.state != State::Held)
-        .collect();
-    if failures.is_empty() {
-        return Some("no client is affected before the run ends");
-    }
-    // A failure counts as missed by the health checks once `detection_time` has passed. A value
-    // failure (wrong data) counts as missed immediately, because no health check can detect it.
-    let is_any_missed = failures.iter().any(|failure| {
-        display_names::for_property(failure.property).class == Some(FailureClass::Value)
-            || failure.at.is_some_and(|at| session.clock().since(at) >= detection_time)
-    });
-    if !is_any_missed {
-        return Some(
-            "the run ends before a health check could have noticed the failure; let it run longer",
-        );
-    }
-    None
-}
-
-/// Returns whether a health check has reported any node as unhealthy, now or earlier.
-fn was_any_node_reported(session: &Session) -> bool {
-    let truth = session.panel().truth();
-    let health = truth.observed_health();
-    let now = session.clock();
-    // `ill` is the current report. `Alarm` and `Detected` are the two states in which the health
-    // check reports the node, while users see it as healthy and as unhealthy respectively.
-    truth.members().flat_map(|(node, _)| health.of(node)).any(|(_, observed)| {
-        observed.ill
-            || observed.time_in(Cell::Alarm, now) > Span::ZERO
-            || observed.time_in(Cell::Detected, now) > Span::ZERO
-    })
-}
-
-/// Says what an expectation requires, and what the run did instead. The wording depends on the
-/// property's severity: `Deviation` is a tolerated error, `Stall` is a lack of progress, and any
-/// other is a guarantee.
+/// Says what an expectation requires, and what the run did instead.
 fn describe_unmet(expected: &Expectation, verdict: &Verdict) -> String {
     let names = display_names::for_property(verdict.property);
     let guarantee = names.guarantee;
     let violation = names.violation;
     let at = verdict.at.map(|at| format!(" at {at}")).unwrap_or_default();
+    let is_tolerated_error = verdict.grade == Severity::Deviation;
+    let is_liveness = verdict.grade == Severity::Stall;
     let (required, found) = match expected {
-        Expectation::Held(_) if verdict.grade == Severity::Deviation => {
+        Expectation::Held(_) if is_tolerated_error => {
             (format!("a run without the error \"{violation}\""), format!("it occurs{at}"))
         }
         Expectation::Held(_) => {
             (format!("{guarantee} to hold"), format!("the run violates it{at} ({violation})"))
         }
         // For a liveness property, an expected deviation means a stall that later ends.
-        Expectation::Deviation(_) if verdict.grade == Severity::Stall => {
+        Expectation::Deviation(_) if is_liveness => {
             let found =
                 if verdict.state == State::Held { "it never stalls" } else { "it does not resume" };
             (format!("{guarantee} to stall and then resume"), found.to_owned())
         }
         Expectation::Stalled(_) => (format!("{guarantee} to stall"), "it never does".to_owned()),
-        _ if verdict.grade == Severity::Deviation => {
+        // In the remaining cases, the exercise wants the property to fail, but it has not.
+        _ if is_tolerated_error => {
             (format!("the error \"{violation}\""), "it never occurs in the run".to_owned())
         }
         _ => (format!("a violation of {guarantee} ({violation})"), "the run has none".to_owned()),

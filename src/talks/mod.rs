@@ -20,6 +20,7 @@ pub mod format;
 #[cfg(feature = "terminal")]
 pub(crate) mod from_incident;
 pub mod from_replay_or_lesson;
+mod gray_check;
 pub mod homework_grading;
 pub mod navigation;
 mod near_miss;

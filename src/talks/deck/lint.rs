@@ -140,9 +140,12 @@ fn check_result(slide: &Slide, shown: &RenderedSlide) -> Vec<RehearsalProblem> {
 /// be so both with the names that pictures use today and with those of earlier releases.
 fn is_mismarked(answer: &SlideAnswer, picture: &Picture) -> bool {
     let claims: Vec<_> = Phrase::of(&answer.text, picture).pointers.into_iter().flatten().collect();
+    if claims.is_empty() {
+        return false;
+    }
     let holds_today = claims.iter().all(|claim| claim.holds_today(picture));
     let held_formerly = claims.iter().all(|claim| claim.held_formerly(picture));
-    !claims.is_empty() && holds_today != answer.is_right && held_formerly != answer.is_right
+    if answer.is_right { !holds_today && !held_formerly } else { holds_today && held_formerly }
 }
 
 /// Checks that a caption has at most `WORDS_MAX` words and one highlight.

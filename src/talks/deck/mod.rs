@@ -1,17 +1,11 @@
 //! A *deck* is a talk of slides, each with one sentence, one picture and one highlight.
 //!
 //! A deck comes from a talk file of version 2, a lesson or a script. The first two are played by
-//! the lesson player, with one slide for each *beat* (a sentence or a question) of the lesson. A
-//! script has one slide for each *segment* (an action) of its run.
+//! the lesson player, with one slide for each `Beat` (page) of the lesson. A script has one slide
+//! for each `Segment` (action) of its run.
 //!
-//! A *stop* is a position at which the talk pauses. Every slide has one after its run has played,
-//! and a slide with a question has another before that. The first kind is `Phase::Stands`, and the
-//! second is `Phase::Begins`. A slide's *headline* is a word or two, such as `CRASH`, and its
-//! *caption* is the sentence.
-//!
-//! The public `Talk` type cannot get a field for the slides. It holds their plain texts, and
-//! carries their source as a *directive*, a string with a reserved prefix, in the `with` field of
-//! its only run. `Talk::deck` rebuilds the slides from that.
+//! The talk pauses at a *stop*. Every slide has one after its run has played (`Phase::Stands`). A
+//! slide with a question has another before the run plays (`Phase::Begins`).
 
 mod file;
 mod from_lesson;
@@ -48,7 +42,9 @@ const PREDICT: &str = "PREDICT";
 #[derive(Clone, Debug, Default)]
 struct Slide {
     name: String,
+    /// A word or two, such as `CRASH`.
     headline: String,
+    /// The slide's sentence.
     caption: String,
     question: Option<String>,
     answers: Vec<SlideAnswer>,
@@ -119,6 +115,12 @@ impl RenderedSlide {
     /// Returns the last frame, which stays on screen during the pause.
     pub fn picture(&self) -> &Picture {
         &self.frames[self.frames.len() - 1]
+    }
+
+    fn with_texts(mut self, headline: &str, caption: &str) -> RenderedSlide {
+        headline.clone_into(&mut self.headline);
+        self.caption = Phrase::of(caption, self.picture());
+        self
     }
 }
 
@@ -201,46 +203,69 @@ impl Deck {
     }
 }
 
-/// Renders a stop of a deck that the lesson player plays. At the end of a slide, that is just the
-/// slide. At an open question, the headline and caption are replaced.
+/// What the audience sees with an open question. The slide's own headline and caption would give
+/// the answer away.
+enum Backdrop<'a> {
+    /// All of the previous slide, because the question's own picture is still empty.
+    PreviousSlide,
+    /// The headline and the caption of the previous slide, whose picture the question continues.
+    PreviousTexts(&'a Slide),
+    /// The question's own background text.
+    Context,
+}
+
+impl<'a> Backdrop<'a> {
+    /// Chooses for the slide at `index`, which has been played up to its question as `shown`.
+    fn choose(slides: &'a [Slide], index: usize, shown: &RenderedSlide) -> Backdrop<'a> {
+        let Some(previous) = slides[..index].last() else { return Backdrop::Context };
+        // A slide about another run cannot lead up to the question.
+        if shown.new_run.is_some() {
+            return Backdrop::Context;
+        }
+        // A question that highlights something in the picture needs no slide to lead up to it.
+        if shown.question.as_ref().is_some_and(|question| !question.pointers.is_empty()) {
+            return Backdrop::Context;
+        }
+
+        if slides[index].continues {
+            Backdrop::PreviousTexts(previous)
+        } else if is_empty_diagram(shown.picture()) {
+            Backdrop::PreviousSlide
+        } else {
+            Backdrop::Context
+        }
+    }
+}
+
+/// Renders a stop of a deck that the lesson player plays.
 fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
     let slide = &slides[stop.beat];
-    let mut shown = play_beat(player, slides, stop);
-    if stop.phase != Phase::Begins {
+    let shown = play_beat(player, slides, stop);
+    let is_asking = stop.phase == Phase::Begins;
+    if !is_asking {
         return shown;
     }
 
-    // The question is still open, so the slide's own headline and caption must not appear. The
-    // previous slide leads up to it instead, unless that showed another run. A question that
-    // highlights something needs no sentence before it.
-    let has_highlight =
-        shown.question.as_ref().is_some_and(|question| !question.pointers.is_empty());
-    let stands_alone = has_highlight || shown.new_run.is_some();
-    let lead_in = if stands_alone { None } else { slides[..stop.beat].last() };
-
-    // This slide's own picture is still empty, so ask the question over the previous slide.
-    if lead_in.is_some() && is_empty_diagram(shown.picture()) && !slide.continues {
-        let previous = show_lesson_slide(player, slides, TalkPosition::stands(stop.beat - 1));
-        return RenderedSlide {
-            new_run: None,
-            question: shown.question,
-            frames: vec![previous.picture().clone()],
-            session: shown.session,
-            runs: shown.runs,
-            ..previous
-        };
+    match Backdrop::choose(slides, stop.beat, &shown) {
+        Backdrop::PreviousSlide => {
+            let previous = show_lesson_slide(player, slides, TalkPosition::stands(stop.beat - 1));
+            RenderedSlide {
+                new_run: None,
+                question: shown.question,
+                frames: vec![previous.picture().clone()],
+                session: shown.session,
+                runs: shown.runs,
+                ..previous
+            }
+        }
+        Backdrop::PreviousTexts(previous) => {
+            shown.with_texts(&previous.headline, &previous.caption)
+        }
+        Backdrop::Context => {
+            let headline = if slide.headline.is_empty() { "" } else { PREDICT };
+            shown.with_texts(headline, &slide.context)
+        }
     }
-
-    let (headline, sentence) = match lead_in {
-        // The picture is the previous slide's, so keep that slide's texts too. Otherwise show the
-        // question's background, under `PREDICT` if the slide uses a headline at all.
-        Some(previous) if slide.continues => (previous.headline.as_str(), &previous.caption),
-        _ if slide.headline.is_empty() => ("", &slide.context),
-        _ => (PREDICT, &slide.context),
-    };
-    headline.clone_into(&mut shown.headline);
-    shown.caption = Phrase::of(sentence, shown.picture());
-    shown
 }
 
 /// Plays a slide's beat, and combines the pictures with the slide's own texts.
@@ -289,6 +314,9 @@ fn is_empty_diagram(picture: &Picture) -> bool {
         && picture.scenes.iter().all(|scene| scene.rows.as_ref().is_none_or(Vec::is_empty))
 }
 
+// The public `Talk` type cannot get a field for the slides. It holds their plain texts, and carries
+// their source as a *directive*, a string with a reserved prefix, in the `with` field of its only
+// run.
 impl Talk {
     /// Like `deck`, but without the cost of playing a script, for which it returns `None`.
     pub(crate) fn lesson_deck(&self) -> Option<Deck> {
