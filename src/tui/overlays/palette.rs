@@ -11,7 +11,7 @@
 //! |---|---|---|
 //! | Setting | `Action::Compare` | `key` is `SETTING` |
 //! | Command that has no `Action` | `Action::Palette` | `name` |
-//! | *Place*, an entry of the home screen | `Action::Home` | `name`, and its kind in `key` |
+//! | Entry of the home screen | `Action::Home` | `name`, and its kind in `key` |
 //! | Lesson or scenario file | `Action::Listed` | The index into `home_entries` |
 
 use std::borrow::Cow;
@@ -82,14 +82,18 @@ impl Palette {
     /// Returns whether the text is a sentence for manual mode, and not a search.
     pub(crate) fn is_sentence(&self, context: &Context<'_>) -> bool {
         let text = self.input.value();
-        let has_address = text.split_whitespace().any(|word| word.parse::<Address>().is_ok());
-        // In manual mode, treat text that does not parse as a mistyped sentence if it names a node
-        // or client, or matches no item. The palette then shows what is wrong with it.
-        let is_attempt =
-            context.front.scope() == Scope::Manual && (self.found.is_empty() || has_address);
-        let looks_like_sentence = is_attempt || Sentence::parse(text).is_some();
         let is_setting = Entry::read(text).is_some();
-        looks_like_sentence && !is_setting && Command::Manual.unavailable_reason(context).is_none()
+        if is_setting || Command::Manual.unavailable_reason(context).is_some() {
+            return false;
+        }
+        if Sentence::parse(text).is_some() {
+            return true;
+        }
+
+        // In manual mode, text that does not parse is taken for a mistyped sentence if it names a
+        // node or client, or matches no item. The palette then shows what is wrong with it.
+        let has_address = text.split_whitespace().any(|word| word.parse::<Address>().is_ok());
+        context.front.scope() == Scope::Manual && (has_address || self.found.is_empty())
     }
 
     /// Opens the palette with every item listed.
@@ -179,7 +183,7 @@ impl Item {
         if self.action != Action::Home {
             return None;
         }
-        let all = known_places(context);
+        let all = home_screen_entries(context);
         all.iter().find(|place| place.name == self.name && place.kind == self.key).cloned()
     }
 
@@ -218,7 +222,7 @@ impl Item {
 }
 
 /// Returns the home screen's entries, from the context if it has them.
-fn known_places<'a>(context: &Context<'a>) -> Cow<'a, [SearchEntry]> {
+fn home_screen_entries<'a>(context: &Context<'a>) -> Cow<'a, [SearchEntry]> {
     context.search_entries.map_or_else(|| places::all(context).into(), Cow::Borrowed)
 }
 
@@ -234,7 +238,7 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
     for (index, term) in glossary::terms().enumerate() {
         items.push(Item::named(Action::Term(index), term.name.clone()));
     }
-    for place in known_places(context).iter() {
+    for place in home_screen_entries(context).iter() {
         let item = Item::named(Action::Home, place.name.clone());
         items.push(Item { key: place.kind.to_owned(), ..item });
     }

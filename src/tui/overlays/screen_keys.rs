@@ -2,9 +2,6 @@
 //!
 //! Each screen states its commands as *offers*: a few related commands, such as "up" and "down",
 //! with one label and one description. This module looks up their keys.
-//!
-//! `Front` says which screen that is. The *lab* is an ordinary run, a *slide* is a step of a talk,
-//! and a *board* is a reference screen, such as the list of failure classes.
 
 use itertools::Itertools;
 
@@ -85,7 +82,8 @@ fn exercise_section(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
 fn common_offers(context: &Context<'_>) -> Vec<Offer> {
     let mut offers = context.common_offers();
     offers.retain(|offer| offer.commands != [Command::QUIT]);
-    // Leave "quit" out on a reference screen, where its key only closes that screen.
+    // Leave "quit" out on a board (a reference screen, such as the list of failure classes), where
+    // its key only closes that screen.
     if !matches!(context.front, Front::Board(_)) {
         offers.push(Offer::of(Command::QUIT, "quit"));
     }

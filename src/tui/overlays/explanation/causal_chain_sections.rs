@@ -1,24 +1,21 @@
-//! Builds the fault, error and failure sections of an explanation's details page.
+//! Builds the three sections of an explanation's details page: the fault, the error (the wrong
+//! internal state that the fault causes) and the failure (what clients see).
 //!
-//! A *fault* is a defect, an *error* is the wrong internal state that it causes, and a *failure* is
-//! what clients see. Each section has a heading, and events in time order. It draws on two sources:
+//! Each section has a heading, and events in time order. It draws on two sources:
 //!
-//! - The `Chain` leads from the responsible faults to the *finding* that the user asked about: a
-//!   report that a checked property was violated. While `lab.inquiry` is set, reruns are still
-//!   confirming the chain.
-//! - The `Assessment`, called `run`, is the state of the run as the *overview*, its summary view,
-//!   shows it. The *assessed* fault, error and failure are the ones shown there, and need not be
-//!   those of the chain.
+//! - The `Chain` leads from the responsible faults to the `Finding` that the user asked about, such
+//!   as one stale read.
+//! - The `Assessment` is the present state of the run. Its fault, error and failure, called
+//!   *assessed* here, are those that the overview shows. They need not be those of the chain.
 
+use super::no_failure;
 use crate::causes::{Chain, Step, explain_pending_request};
 use crate::english;
 use crate::faults;
-use crate::lab::assessment::{Assessment, Error, Failure, FailureKind, Requests};
+use crate::lab::assessment::{Assessment, Failure, FailureKind, Requests};
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::fault_sequence::start_time;
 use crate::lab::{Fault, FaultStatus};
-use crate::narration::walkthrough::Verdict;
-use crate::oracles::finding::{format_exact, format_over_bound};
 use crate::oracles::{Finding, Severity, display_names};
 use crate::sim::Instant;
 use crate::tui::lab::Lab;
@@ -42,7 +39,7 @@ pub(super) struct Content {
 }
 
 impl Content {
-    fn heading_only(heading: impl Into<String>) -> Content {
+    pub fn heading_only(heading: impl Into<String>) -> Content {
         Content { heading: heading.into(), events: Vec::new() }
     }
 }
@@ -58,7 +55,7 @@ impl Event {
         Event { at: Some(at), text }
     }
 
-    const fn untimed(text: String) -> Event {
+    pub const fn untimed(text: String) -> Event {
         Event { at: None, text }
     }
 }
@@ -74,22 +71,6 @@ pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
     ]
 }
 
-/// Returns a line such as "none so far", or `None` if something has failed. `is_contained` is
-/// whether the page shows a mechanism that contained the error.
-pub(super) fn no_failure_line(lab: &Lab, is_contained: bool) -> Option<String> {
-    let run = Assessment::with_scene(lab.session(), &lab.scene);
-    // A run without clients has nobody to see a failure, so a violation counts as one there.
-    if run.failure().is_some() || (!run.cluster.has_clients && run.violation().is_some()) {
-        return None;
-    }
-
-    // A recap page retells the run so far and explains no finding, so the chain does not apply.
-    let chain = if lab.why.questions.open_recap().is_some() { None } else { lab.chains.first() };
-    // Let containment count as masking the fault only if no harm is going on.
-    let is_harmless = Verdict::of(&run, None).is_some_and(|verdict| verdict.outcome.is_calm());
-    Some(no_failure(&run, chain, is_contained && is_harmless).heading)
-}
-
 fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
     let session = lab.session();
     let all = lab.faults.iter();
@@ -100,7 +81,7 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
     shown.sort_by_key(|(fault, _)| start_time(session, fault));
 
     let heading = match shown[..] {
-        [] if lab.inquiry.is_some() => "not found yet".to_owned(),
+        [] if is_confirming_cause(lab) => "not found yet".to_owned(),
         [] => "none found".to_owned(),
         [(only, _)] => class_and_variant(only),
         _ => join_distinct(shown.iter().map(|(fault, _)| faults::class(&fault.spec).title())),
@@ -116,6 +97,11 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
         events.push(Event::timed(start_time(session, fault), text));
     }
     Content { heading, events }
+}
+
+/// Returns whether reruns are still confirming the chain.
+const fn is_confirming_cause(lab: &Lab) -> bool {
+    lab.inquiry.is_some()
 }
 
 fn blames(chain: &Chain, fault: &Fault) -> bool {
@@ -141,7 +127,7 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     let name = match (&assessed, steps.first()) {
         (Some(error), _) => error.name.as_str(),
         (None, Some(step)) => step.name,
-        (None, None) if lab.inquiry.is_some() => "not found yet",
+        (None, None) if is_confirming_cause(lab) => "not found yet",
         (None, None) => "not identified",
     };
 
@@ -176,9 +162,10 @@ fn error_without_chain(run: &Assessment<'_>) -> Content {
 fn error_steps(lab: &Lab, run: &Assessment<'_>, chain: &Chain) -> Vec<Step> {
     let finding = &chain.finding;
     let mut steps = chain.steps();
-    // A `Deviation` is a tolerated error. A finding that no oracle (property checker) raised is an
-    // error that a mechanism contained.
-    if finding.grade == Severity::Deviation || run.is_error(finding) {
+    let is_tolerated_error = finding.grade == Severity::Deviation;
+    if is_tolerated_error || run.is_error(finding) {
+        // A finding that no oracle (property checker) raised is an error that a mechanism
+        // contained.
         let is_from_oracle = finding.is_from_oracle();
         let name =
             if is_from_oracle { display_names::error_name(finding.property) } else { "contained" };
@@ -224,7 +211,7 @@ fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
         }
         (None, None) => {
             let is_contained = false;
-            no_failure(run, chain, is_contained)
+            no_failure::content(run, chain, is_contained)
         }
     }
 }
@@ -236,7 +223,8 @@ fn ends_in_failure(run: &Assessment<'_>, chain: &Chain) -> bool {
         && !explain_pending_request::is_of_one(chain)
 }
 
-/// Returns whether the assessment covers a finding, by its time or by its property.
+/// Returns whether a finding falls in the period that the assessment covers, or violates the same
+/// property as one of the assessed failures.
 fn is_assessed(run: &Assessment<'_>, finding: &Finding) -> bool {
     let mut assessed = run.current.failures.iter().filter_map(Failure::finding);
     finding.at >= run.current.requests.since
@@ -285,7 +273,7 @@ fn finding_event(lab: &Lab, finding: &Finding) -> Event {
 }
 
 /// Says that attempts timed out although no request has failed.
-fn timed_out_attempts(run: &Assessment<'_>) -> Option<Event> {
+pub(super) fn timed_out_attempts(run: &Assessment<'_>) -> Option<Event> {
     let timeouts = run.current.requests.attempt_timeouts;
     if timeouts == 0 {
         return None;
@@ -294,94 +282,6 @@ fn timed_out_attempts(run: &Assessment<'_>) -> Option<Event> {
     Some(Event::untimed(format!(
         "{attempts} timed out, but no client has given up on its request."
     )))
-}
-
-/// Builds the failure section of a run that has no current failure. The heading is a stall that has
-/// ended, or else "none" with the first caveat that applies: repeated work, an unnoticed violation,
-/// an earlier failure, no clients, or a long wait. Only without any caveat does the section say
-/// that all requests succeeded.
-fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>, is_contained: bool) -> Content {
-    // A lane is a row of the overview's chart, with a bar for each period of one kind of failure.
-    let lanes = run.failure_lanes();
-    // Look for a stall (a period without progress) that lasted beyond the start of the assessed
-    // fault. If no event announced the stall, only the lanes still show it after it has ended.
-    let stall = lanes.iter().find(|lane| {
-        matches!(lane.subject.kind, FailureKind::Stall(_))
-            && run.fault().is_some_and(|fault| lane.bars.iter().any(|bar| bar.end > fault.began()))
-    });
-    if let Some(lane) = stall {
-        let class = assessment_text::class_title(lane.subject.class());
-        return Content::heading_only(format!("{class}, {}", assessment_text::OVER));
-    }
-
-    let earlier_class =
-        lanes.first().map(|lane| assessment_text::class_title(lane.subject.class()));
-    let none = match (earlier_class, run.fault()) {
-        (None, _) => "none so far".to_owned(),
-        (Some(_), Some(assessed)) => format!("none since {}", assessed.fault.id),
-        (Some(_), None) => "none lately".to_owned(),
-    };
-    if has_repeated_work(run, chain) {
-        return Content::heading_only(format!("{none}, but any side effect has happened twice"));
-    }
-    if run.violation().is_some() && run.cluster.has_clients {
-        return Content::heading_only(format!("{none}: no client has noticed the violation"));
-    }
-    if let Some(class) = earlier_class {
-        return Content::heading_only(format!("{none}. The earlier {class} is over"));
-    }
-    if !run.cluster.has_clients {
-        let event = Event::untimed("This run has no clients.".to_owned());
-        return Content { heading: none, events: vec![event] };
-    }
-    if let Some(event) = long_wait(&run.current.requests) {
-        return Content { heading: none, events: vec![event] };
-    }
-
-    let was_stopped = is_contained || chain.is_some_and(|chain| shows_containment(run, chain));
-    let is_masked = was_stopped && run.violation().is_none();
-    let heading = if is_masked { format!("{none}: the fault is masked") } else { none };
-    let mut events = vec![all_requests_succeeded(run)];
-    events.extend(timed_out_attempts(run));
-    Content { heading, events }
-}
-
-fn has_repeated_work(run: &Assessment<'_>, chain: Option<&Chain>) -> bool {
-    let mut errors = run.current.errors.iter().filter_map(Error::finding);
-    errors.any(Finding::is_repeated_work)
-        || chain.is_some_and(|chain| chain.finding.is_repeated_work())
-}
-
-/// Returns whether a chain's finding is an error that a mechanism contained, and that is over.
-fn shows_containment(run: &Assessment<'_>, chain: &Chain) -> bool {
-    let finding = &chain.finding;
-    let is_active = run.session.panel().stands(finding.property, finding.subject);
-    !is_active && finding.grade == Severity::Deviation && !chain.containment.is_empty()
-}
-
-/// Says that a request has been waiting for unusually long, if one has.
-fn long_wait(requests: &Requests) -> Option<Event> {
-    let waited = requests.longest_wait?.waited;
-    let slo = requests.slo?;
-    if !explain_pending_request::is_unusual(waited, slo) {
-        return None;
-    }
-    Some(Event::untimed(format!(
-        "A request has been waiting for {}. A response after more than {} is a timing failure.",
-        format_over_bound(waited, slo),
-        format_exact(slo)
-    )))
-}
-
-fn all_requests_succeeded(run: &Assessment<'_>) -> Event {
-    let since = match run.fault() {
-        Some(assessed) => format!("Since {}", assessed.fault.id),
-        None => "Lately".to_owned(),
-    };
-    Event::untimed(match run.current.requests.slo.map(format_exact) {
-        Some(slo) => format!("{since}, no request has failed or missed the {slo} SLO."),
-        None => format!("{since}, no request has failed."),
-    })
 }
 
 /// Names a failure by its class and the violation: `timing failure: slow request`.

@@ -12,6 +12,7 @@
 mod causal_chain_sections;
 mod details;
 mod evidence;
+mod no_failure;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -221,7 +222,7 @@ fn closing_line(lab: &Lab, sentences: &[Sentence<'_>]) -> Option<String> {
         return None;
     }
     let is_contained = sentences.iter().any(|sentence| sentence.link == Link::Containment);
-    let text = causal_chain_sections::no_failure_line(lab, is_contained)?;
+    let text = no_failure::line(lab, is_contained)?;
     Some(english::sentence(&text))
 }
 
