@@ -1,11 +1,9 @@
-//! Draws each of a scene's actors as a *card*: a box with its name and role in the top border, and
-//! one labelled value on each line. The newest messages are arrows between the cards.
+//! Draws each of a scene's nodes and clients (`Actor`s) as a *card*: a box with its name and role
+//! in the top border, and one labelled value on each line. The newest messages are arrows between
+//! the cards.
 //!
 //! This file decides the cards' contents and sizes, `seating` decides their places, and
-//! `widgets::stage` draws them. A *mark* is a lesson's label on a group of nodes, such as a quorum.
-//!
-//! An *actor* is a node or a client, and its *seat* is the column and row that the lesson gives it,
-//! if any. An *anchor* records where an item was drawn, so that the lesson's text can highlight it.
+//! `widgets::stage` draws them.
 
 use ratatui::layout::{Rect, Size};
 
@@ -26,7 +24,8 @@ use crate::tui::widgets::theme::StyleRole;
 const LARGE_INNER_WIDTH: u16 = 18;
 /// The columns between two texts in a card's bottom border.
 const FOOTER_GAP: u16 = 3;
-/// The border of the first mark, and of the second. They differ without colour too.
+/// A *mark* is a lesson's label on a group of nodes, such as a quorum. These are the borders of the
+/// first mark and of the second. They differ without colour too.
 const MARK_BORDERS: [(BorderStyle, StyleRole); 2] =
     [(BorderStyle::Round, StyleRole::Accent), (BorderStyle::Thick, StyleRole::Title)];
 /// The most messages that are drawn side by side between two cards, if they are the only two.
@@ -35,7 +34,7 @@ const PAIR_LANES_MAX: u16 = 4;
 const LANES_MAX: u16 = 2;
 
 /// How much room the cards take, from most to least. The first form that fits is used.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
     /// For a single row of cards, with rows to spare.
     Tall,
@@ -69,7 +68,8 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     stage.packets = arrows::packets(scene, painter.percent, lanes.into());
     let drawing = stage.draw(&seating, painter.canvas);
 
-    // Report an overflow if the cards did not fit, or did not fit on the lesson's own seats.
+    // A lesson may give each actor a *seat*: a column and a row. Report an overflow if the cards
+    // did not fit, or did not fit on those seats.
     let ignores_seats = has_seats(scene) && !seating.is_grid;
     painter.anchors.overflows |= !seating.fits() || ignores_seats;
     for (index, places) in drawing.cards.iter().enumerate() {
@@ -81,7 +81,7 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     seating.height() + rows_below
 }
 
-/// Records where the parts of an actor's card are.
+/// Records where the parts of an actor's card are, so that the lesson's text can highlight them.
 fn anchor_card(painter: &mut Painter<'_, '_>, cards: Cards<'_>, index: usize, places: &CardPlaces) {
     let actor = &cards.scene.actors[index];
     painter.add_anchor(actor.id.clone(), places.name);
@@ -267,7 +267,8 @@ impl<'a> Cards<'a> {
         if let Some(role) = title_role(actor) {
             title_width += 1 + self.value_columns(actor, role);
         }
-        let least = if self.form <= Form::Large { LARGE_INNER_WIDTH } else { width("paused") };
+        let is_large = matches!(self.form, Form::Tall | Form::Large);
+        let least = if is_large { LARGE_INNER_WIDTH } else { width("paused") };
 
         body_lines(actor)
             .map(|line| value_indent(actor, line) + self.value_columns(actor, line))
@@ -298,7 +299,7 @@ impl<'a> Cards<'a> {
     /// Returns whether a card gives up the room kept for longer values. Only a card with a seat
     /// does.
     fn is_tight(self, actor: &Actor) -> bool {
-        self.form >= Form::Tight && actor.seat.is_some()
+        matches!(self.form, Form::Tight | Form::Narrow) && actor.seat.is_some()
     }
 }
 

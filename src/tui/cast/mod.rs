@@ -5,12 +5,11 @@
 //! `Actor` is a node or a client, and each of its `Line`s is one labelled value, such as its term.
 //!
 //! From the top, a scene shows its title, a clock, charts, the actors, and the *chain* from fault
-//! to error to failure. The actors are drawn by `cards`, `sequence` or `table`. The place of each
-//! item is recorded in `Anchors`, so that the text can point at it afterwards.
+//! to error to failure. The actors are drawn as boxes (`cards`), as a `sequence` diagram or as a
+//! `table`. The place of each item is recorded in `Anchors`, so that the text can point at it.
 //!
 //! A picture is animated as a list of frames. Sizes are taken from the last frame, so that nothing
-//! moves as items appear. A *card* is the box of one actor, and its *seat* is the column and row
-//! that the lesson gives it. A scene with a `timeline` shows only a plot of heartbeats.
+//! moves as items appear. A scene with a `timeline` shows only a plot of heartbeats.
 
 mod arrows;
 mod cards;

@@ -50,14 +50,16 @@ pub(super) fn arrange<'a>(painter: &Painter<'a, '_>, area: Rect) -> Arrangement<
     }
 
     // Scenes that are stacked share the height, which leaves none of them room for a ring.
-    for form in [Form::Usual, Form::Narrow] {
-        let cards = Cards { form, ..usual };
-        let stage = cards.stage();
-        if let Some(seating) = on_ring(cards.scene, &stage, area, painter.is_roomy)
-            && !painter.is_stacked
-            && !is_pipeline(cards.scene, &stage, area)
-        {
-            return Arrangement { cards, stage, seating, rows_below: 0 };
+    if !painter.is_stacked {
+        for form in [Form::Usual, Form::Narrow] {
+            let cards = Cards { form, ..usual };
+            let stage = cards.stage();
+            if is_pipeline(cards.scene, &stage, area) {
+                continue;
+            }
+            if let Some(seating) = on_ring(cards.scene, &stage, area, painter.is_roomy) {
+                return Arrangement { cards, stage, seating, rows_below: 0 };
+            }
         }
     }
 

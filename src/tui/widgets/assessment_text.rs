@@ -3,9 +3,6 @@
 //! clients can see.
 //!
 //! Details come in several lengths, longest first, so that a view can choose one that fits.
-//!
-//! An *oracle* is a checker of one property of the run, and a *finding* is its report of a
-//! violation. The *SLO* here is the longest time that a request should take.
 
 use crate::english;
 use crate::incidents::builtin_summaries::Incident;
@@ -77,7 +74,7 @@ pub(crate) fn error(run: &Assessment<'_>, error: &Error<'_>) -> Description {
     text
 }
 
-/// Describes an error that an oracle has found.
+/// Describes an error that an oracle, the checker of one property, has found.
 fn describe_finding(
     run: &Assessment<'_>,
     finding: &Finding,

@@ -1,12 +1,12 @@
-//! Draws the messages between the stage's *cards*, the boxes that show nodes.
+//! Draws the messages between the boxes (*cards*) of nodes.
 //!
-//! A moving message is a *mark*, such as `●`, with a trail behind it. In a still picture it is a
-//! whole arrow. A lost message ends in a cross. Distances are in Braille dots along a `Path`, and the
-//! `Ground` records which cells are in use.
+//! A message looks one of three ways, and ends in a cross if it is lost:
 //!
-//! A *growing arrow* is a moving message with the mark `ARROW_MARK`, whose trail reaches back to
-//! its sender. A *link* is a faint line between two cards, drawn behind the messages. Arrows
-//! between the same two cards run side by side, in *lanes*.
+//! - A moving message is a mark, such as `●`, with a short trail behind it.
+//! - A *growing arrow* also moves, but its trail reaches back to its sender.
+//! - In a still picture, a message is a whole arrow.
+//!
+//! Distances are in Braille dots along a `Path`, and the `Ground` records which cells are in use.
 
 use std::cmp::Reverse;
 
@@ -29,7 +29,7 @@ const TRAIL: usize = 14;
 const STUB: usize = 5;
 /// On a short path, such a message gets no further than this share of the way.
 const STUB_SHARE_MAX: f32 = 0.3;
-/// The distance between the dots of an idle link.
+/// The distance between the dots of a *link*, a faint line between two cards behind the messages.
 const LINK_STEP: usize = 7;
 /// The share of its path that a message covers before the network loses it.
 const LOST_AT_SHARE: f32 = 0.55;
@@ -53,6 +53,10 @@ pub(crate) struct Packet {
 }
 
 impl Packet {
+    const fn is_growing_arrow(&self) -> bool {
+        self.mark == ARROW_MARK
+    }
+
     /// Returns whether it travels between two cards, in either direction.
     pub const fn connects(&self, one: usize, other: usize) -> bool {
         (self.from == one && self.to == other) || (self.from == other && self.to == one)
@@ -155,7 +159,7 @@ fn draw_labels(trips: &[Trip<'_>], ground: &mut Ground, canvas: &mut Canvas<'_>)
     by_priority.sort_by_cached_key(|trip| {
         let first_of_group = trips.iter().find(|other| trip.can_share_label(other)).unwrap_or(trip);
         let is_lost = trip.packet.fate != Delivery::Delivered;
-        let length = if trip.packet.mark == ARROW_MARK { 0 } else { trip.end };
+        let length = if trip.packet.is_growing_arrow() { 0 } else { trip.end };
         (first_of_group.index, is_lost, Reverse(length))
     });
 
@@ -231,7 +235,7 @@ impl<'a> Trip<'a> {
         if self.packet.labels != other.packet.labels {
             return false;
         }
-        if self.packet.mark == ARROW_MARK {
+        if self.packet.is_growing_arrow() {
             return true;
         }
         let same_sender = self.packet.from == other.packet.from;
@@ -253,9 +257,9 @@ impl<'a> Trip<'a> {
 
         // The trail is solid near the mark, and faint further back. That of a growing arrow reaches
         // back to the sender, unless the arrow is drawn faintly, in the `Border` style.
-        let is_growing_arrow = self.packet.mark == ARROW_MARK && style != StyleRole::Border;
-        let faint_start = if is_growing_arrow { 0 } else { self.head.saturating_sub(TRAIL) };
-        let solid_length = if is_growing_arrow { 2 * TRAIL } else { TRAIL / 2 };
+        let reaches_sender = self.packet.is_growing_arrow() && style != StyleRole::Border;
+        let faint_start = if reaches_sender { 0 } else { self.head.saturating_sub(TRAIL) };
+        let solid_length = if reaches_sender { 2 * TRAIL } else { TRAIL / 2 };
         let solid_start = self.head.saturating_sub(solid_length);
         dots::draw(&self.path, faint_start..solid_start, Pen::faint(style, 2), ground, canvas);
         dots::draw(&self.path, solid_start..self.head, Pen::solid(style), ground, canvas);
@@ -277,7 +281,7 @@ impl<'a> Trip<'a> {
 
     fn draw_moving_mark(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
         let mut index = self.head;
-        if self.packet.mark == ARROW_MARK {
+        if self.packet.is_growing_arrow() {
             // If the arrowhead would be hidden by a card or by text, draw it at the last visible
             // dot of the trail.
             let mut trail = self.head.saturating_sub(TRAIL)..=self.head;
@@ -352,8 +356,8 @@ fn dot_at_wall(packet: &Packet, path: &Path, ground: &Ground) -> Option<usize> {
     dots.find(|dot| around_receiver.contains(path.cell(*dot)))
 }
 
-/// Returns how many lanes a packet is moved sideways. The whole arrows between two cards run side by
-/// side, centred on lane 0.
+/// The whole arrows between two cards run side by side, in *lanes* that are centred on lane 0.
+/// Returns how many lanes a packet is moved sideways.
 fn lane(packets: &[Packet], index: usize, ground: &Ground) -> f32 {
     let Packet { from, to, is_whole, .. } = packets[index];
     if !is_whole {
