@@ -18,7 +18,7 @@ use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
 use crate::oracles::Operation;
 use crate::sim::{Address, EventId, Op, ProcessState, Span};
-use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT};
+use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT, request_history};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{format_over_bound, span};
@@ -84,7 +84,7 @@ fn client_status(summary: &RunSummary<'_>, client: Address) -> ClientStatus {
 /// Says how many open requests a client has. Returns `None` if it has none.
 fn open_requests_status(summary: &RunSummary<'_>, client: Address) -> Option<ClientStatus> {
     let oldest = oldest_open_request(summary, client)?;
-    let history = summary.session().panel().truth().history();
+    let history = request_history(summary.session());
     let open_count = history.open().filter(|request| is_from(request, client)).count();
     let brief = format!("{open_count} waiting");
 
@@ -103,7 +103,7 @@ pub(super) fn shown_request<'a>(
     summary: &RunSummary<'a>,
     client: Address,
 ) -> Option<&'a Operation> {
-    let history = summary.session().panel().truth().history();
+    let history = request_history(summary.session());
     let followed = followed_request(summary);
     if let Some(id @ (sender, _)) = followed
         && sender == client
@@ -129,7 +129,7 @@ fn followed_request(summary: &RunSummary<'_>) -> Option<(Address, u32)> {
 }
 
 fn oldest_open_request<'a>(summary: &RunSummary<'a>, client: Address) -> Option<&'a Operation> {
-    let open = summary.session().panel().truth().history().open();
+    let open = request_history(summary.session()).open();
     open.filter(|request| is_from(request, client)).min_by_key(|request| request.called_at)
 }
 
@@ -261,11 +261,10 @@ pub(crate) fn draw_row(
 }
 
 /// Decides which statuses are shown if there are more than columns. If all is well, drops the
-/// monitors. Otherwise, or if there are still too many, sorts the most important first: monitors,
-/// then failing clients, then waiting clients.
+/// monitors. Otherwise, or if there are still too many, sorts the most important first.
 fn prioritise(statuses: &mut Vec<ClientStatus>, column_count: usize) {
-    // A status's style gives its severity: `Failure` for a bad or overdue request, `Active` for a
-    // monitor's alarm, and `Text` for a request that is waiting.
+    // A status's style gives its severity: `Failure` for a bad or overdue request, and `Active` for
+    // a monitor's alarm.
     let has_problem = statuses
         .iter()
         .any(|status| matches!(status.style, StyleRole::Failure | StyleRole::Active));
@@ -273,12 +272,29 @@ fn prioritise(statuses: &mut Vec<ClientStatus>, column_count: usize) {
         statuses.retain(|status| !matches!(status.client, Address::Monitor(_)));
     }
     if statuses.len() > column_count {
-        statuses.sort_by_key(|status| match (status.client, status.style) {
-            (Address::Monitor(_), _) => 0,
-            (_, StyleRole::Failure) => 1,
-            (_, StyleRole::Text) => 2,
-            _ => 3,
-        });
+        statuses.sort_by_key(Importance::of);
+    }
+}
+
+/// The order in which statuses get a column, most important first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Importance {
+    Monitor,
+    FailingClient,
+    WaitingClient,
+    OtherClient,
+}
+
+impl Importance {
+    const fn of(status: &ClientStatus) -> Importance {
+        if matches!(status.client, Address::Monitor(_)) {
+            return Importance::Monitor;
+        }
+        match status.style {
+            StyleRole::Failure => Importance::FailingClient,
+            StyleRole::Text => Importance::WaitingClient,
+            _ => Importance::OtherClient,
+        }
     }
 }
 

@@ -59,7 +59,7 @@ impl Heading {
 
         let is_large_screen = is_at_least(screen, LETTERS_MIN_SIZE);
         // Hide the headline while a question is open, because it could give away the answer.
-        if !options.asks {
+        if !options.is_question_open() {
             if is_large_screen || controls.is_in_talk() {
                 let size = letter_size(screen);
                 canvas.area = rows.top(size.rows());

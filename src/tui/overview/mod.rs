@@ -5,8 +5,8 @@
 //! with a suggestion and the keys. All of them draw one assessment of the run, which `RunSummary`
 //! holds.
 //!
-//! While a lesson or talk waits for the answer to a question (`options.asks`), the parts that could
-//! reveal the answer are hidden.
+//! While a lesson or talk waits for the answer to a question, the parts that could reveal the
+//! answer are hidden.
 //!
 //! Like every view, it handles no input and never changes the run. Drawing functions add the
 //! regions that can be clicked to `hits`.
@@ -29,6 +29,7 @@ pub(crate) mod rate_chart;
 mod request_totals;
 pub(crate) mod service_graph;
 mod service_levels;
+mod shown_topic;
 pub mod side_by_side;
 pub mod summary;
 pub mod talk_slides;
@@ -177,7 +178,7 @@ pub(crate) fn draw_summary(
     };
     // Omit the lane chart during a question, and below the table of service levels, which has a
     // time axis of its own.
-    if !options.asks && shown_levels.is_none() {
+    if !options.is_question_open() && shown_levels.is_none() {
         let chart_area = rows.bottom(lane_chart_height(summary, options, controls, screen));
         lane_chart::draw(summary, summary.session(), options, chart_area, buf, hits);
     }
@@ -239,7 +240,7 @@ fn draw_services_body(
     let mut rows = RowAllocator { remaining: area };
     let last_row = rows.bottom(1);
     if let Some(levels) = &summary.assessment.levels
-        && !options.asks
+        && !options.is_question_open()
     {
         // The row names the key that opens the full table, except during a talk.
         let key = if controls.is_in_talk() {

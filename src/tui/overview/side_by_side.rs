@@ -10,8 +10,8 @@
 //! - `alone`, for a single run in a recording, or on a screen too small for the overview.
 //!
 //! A `Lane` is one of the compared runs. It is unrelated to the *lane chart*, which is a run's
-//! timeline of faults, errors and failures. Headlines are hidden while a question is open
-//! (`options.asks`), because they could reveal the answer.
+//! timeline of faults, errors and failures. Headlines are hidden while a question is open,
+//! because they could reveal the answer.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -299,7 +299,7 @@ fn draw_column_text(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     put_fitting(&mut canvas, (area.x, rows.top(1).y), [name], StyleRole::Title);
     request_totals::describe(summary).draw(&mut canvas, (area.x, rows.bottom(1).y));
-    if options.asks {
+    if options.is_question_open() {
         return rows.remaining;
     }
 
@@ -364,7 +364,7 @@ fn draw_compact(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let name_end = canvas.put(area.x, area.y, name, StyleRole::Title);
     let totals = request_totals::describe(summary);
-    if options.asks {
+    if options.is_question_open() {
         totals.draw(&mut canvas, (name_end + 2, area.y));
         return;
     }
@@ -389,7 +389,7 @@ pub fn alone(
     let summary = RunSummary::read(run);
     let headline = Headline::read(&summary);
 
-    if options.asks {
+    if options.is_question_open() {
         rows.top(1);
     } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
         let mut canvas = Canvas { buf, theme: options.theme, area: rows.top(Size::Small.rows()) };
@@ -400,7 +400,7 @@ pub fn alone(
         put_fitting(&mut canvas, (word_end + 2, area.y), [&headline.says[0]], StyleRole::Text);
     }
 
-    if area.height >= LANE_CHART_MIN_HEIGHT && !options.asks {
+    if area.height >= LANE_CHART_MIN_HEIGHT && !options.is_question_open() {
         let chart_area = rows.bottom(lane_chart::HEIGHT_MIN + 1);
         lane_chart::draw(&summary, run.session, options, chart_area, buf, hits);
     }

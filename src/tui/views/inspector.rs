@@ -460,7 +460,7 @@ fn record_lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -
     }
 
     // List the violations that this record raised and that have not cleared since.
-    for finding in run.standing {
+    for finding in run.active_findings() {
         // Skip a gray failure or false alarm whose node is in fact crashed, paused or partitioned.
         if finding.event == id && !outage_or_gray_failure::is_plain_outage(run.session, finding) {
             lines.push(Line::plain(violation_row(run, options, finding)));

@@ -103,8 +103,7 @@ pub(crate) fn draw(
     draw_progress(session, axis, bar, &mut canvas);
     // Hide the faults and failures while a lesson's question is open, since they could reveal the
     // answer.
-    let is_question_open = options.asks;
-    if !is_question_open {
+    if !options.is_question_open() {
         draw_milestones(session, axis, bar, &mut canvas);
     }
     if let Some(column) = axis.column(session.clock()) {

@@ -31,10 +31,26 @@ pub struct RunView<'a> {
     pub chains: &'a [Chain],
 }
 
-impl RunView<'_> {
+impl<'a> RunView<'a> {
     /// Returns the protocol's names for its roles and counters.
     pub fn words(&self) -> &'static Terminology {
         &self.session.scenario().protocol.entry().words
+    }
+
+    /// Returns the oracles' findings that have been raised and not yet cleared.
+    pub(crate) const fn active_findings(&self) -> &'a [&'a Finding] {
+        self.standing
+    }
+
+    /// Returns whether the user may know of any fault. An exam hides the faults, because the
+    /// learner has to identify them.
+    pub(crate) const fn has_known_faults(&self) -> bool {
+        !self.faults.is_empty()
+    }
+
+    /// Returns whether the causes of any finding have been analysed.
+    pub(crate) const fn has_explanation(&self) -> bool {
+        !self.chains.is_empty()
     }
 }
 
@@ -132,6 +148,11 @@ impl<'a> ViewOptions<'a> {
             pace: PlaybackState::default(),
             asks: false,
         }
+    }
+
+    /// Returns whether a lesson or talk is asking a question, whose answer must stay hidden.
+    pub(crate) const fn is_question_open(&self) -> bool {
+        self.asks
     }
 
     /// Returns the theme's style for a style role.

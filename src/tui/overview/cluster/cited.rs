@@ -30,7 +30,7 @@ pub(super) struct ClientLine {
 
 /// Returns a node's lines for the latest citation that involves it and fits in `room` columns.
 pub(super) fn node_lines(summary: &RunSummary<'_>, node: &NodeSnapshot, room: usize) -> Vec<Spans> {
-    let session = summary.moment.session;
+    let session = summary.session();
     for citation in summary.citations.iter().rev() {
         let lines = describe_involvement(session, citation, node);
         if !lines.is_empty() && lines.iter().all(|line| width(line) <= room) {
@@ -89,7 +89,7 @@ fn has_committed_entry(session: &Session, node: &NodeSnapshot, slot: u64) -> Opt
 
 /// Returns a line for each request in the latest citation.
 pub(super) fn client_lines(summary: &RunSummary<'_>, room: usize) -> Vec<ClientLine> {
-    let session = summary.moment.session;
+    let session = summary.session();
     let correct = |request| client_line(session, request, StyleRole::Leader, CORRECT_MARKS, room);
     let wrong = |request| client_line(session, request, StyleRole::Failure, WRONG_MARKS, room);
     match summary.citations.last() {

@@ -1,35 +1,32 @@
 //! A large cluster: one glyph per node, at a fixed position inside its zone's box, and the messages
 //! between them.
 //!
-//! `Squares` chooses each node's glyph, such as `●` for the leader. Each node gets a *cell* of the
-//! grid, which is as large as the area allows, so that messages have room between the nodes.
-//!
-//! The protocol's *diagram* is its own view of the run: a table, a curve, or a *mark* (a glyph) for
-//! each node. It has a title, a *caption* on what it shows now, and a *rule* of the protocol that
-//! explains it. The *key row* explains the messages. With a diagram of marks, the parts are:
+//! `Squares` chooses each node's glyph, such as `●` for the leader, and `zone_layout` its position.
+//! A protocol can supply the glyphs itself, as the marks of its `Diagram`. The diagram's texts then
+//! go around the grid:
 //!
 //! ```text
-//! title
+//! the diagram's title
 //! ╭─ zone a ─────────╮ ╭─ zone b ─────────╮
 //! │ ●n1   ■n3   ■n5  │ │ ■n2   ╳n4   ■n6  │
 //! ╰──────────────────╯ ╰──────────────────╯
-//! caption
-//! rule
+//! the diagram's caption: what it shows now
+//! the diagram's rule: why the protocol behaves that way
 //! legend: the number of nodes with each glyph
-//! key row
+//! key row: what the messages are
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ratatui::layout::{Rect, Size};
+use ratatui::layout::Rect;
 
-use super::diagram::Mode;
+use super::diagram::{Mode, Split};
 use super::partition::Partition;
+use super::zone_layout::{Layout, NAMED_WIDTH, Zone, node_slots, zones};
 use super::{Frame, diagram, fences, grid_traffic, unhealed_faults};
 use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
 use crate::oracles::Subject;
-use crate::sim::collections::SmallMap;
-use crate::sim::{Address, Domain, NodeSnapshot, ProcessState, Role, WorldSnapshot};
+use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::RowAllocator;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
@@ -39,30 +36,6 @@ use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The sizes that a node's cell can have, largest first.
-const CELL_SIZES: [Size; 14] = [
-    Size::new(18, 7),
-    Size::new(17, 5),
-    Size::new(14, 5),
-    Size::new(11, 4),
-    Size::new(10, 3),
-    Size::new(7, 3),
-    Size::new(7, 2),
-    Size::new(6, 2),
-    Size::new(4, 2),
-    Size::new(3, 2),
-    Size::new(6, 1),
-    Size::new(3, 1),
-    Size::new(2, 1),
-    Size::new(1, 1),
-];
-/// The width of a node's glyph and name, with a gap. A narrower cell shows only the glyph.
-const NAMED_WIDTH: u16 = 6;
-/// The most zones that are drawn side by side.
-const ZONE_COLUMNS_MAX: u16 = 4;
-const ZONE_MIN_WIDTH: u16 = 8;
-/// The columns of a zone's two side borders, and the blank inside each.
-const ZONE_FRAME_WIDTH: u16 = 4;
 /// The least width at which a diagram can be beside the grid.
 const WIDE_MIN_WIDTH: u16 = 76;
 const KEY_ROW_MIN_HEIGHT: u16 = 10;
@@ -133,10 +106,9 @@ pub struct Squares {
 impl Squares {
     /// Collects the cluster state needed to classify the nodes of this run.
     pub fn of(summary: &RunSummary<'_>) -> Squares {
-        let run = summary.moment;
-        let active_findings = run.standing;
+        let run = summary.view();
         // The running nodes that a failure detector wrongly suspects.
-        let suspected = active_findings.iter().filter_map(|finding| match finding.subject {
+        let suspected = run.active_findings().iter().filter_map(|finding| match finding.subject {
             Subject::Pair(_, target) if finding.property == "false suspicion" => Some(target),
             _ => None,
         });
@@ -242,6 +214,41 @@ fn gossip_square(node: &NodeSnapshot, newest_version: u64) -> Square {
     }
 }
 
+/// Where the protocol's diagram goes.
+enum DiagramPlace {
+    /// The area is too small for it.
+    Nowhere,
+    /// The diagram is a mark for each node, which the grid itself shows. Holds the two nodes whose
+    /// messages its caption describes, if any.
+    OnGrid(Option<[Address; 2]>),
+    NextToGrid(Split),
+    /// There is no room for both, and a table takes priority.
+    InsteadOfGrid,
+    /// There is no room for both, and a curve is left out. Its title and caption stay.
+    TextOnly,
+}
+
+impl DiagramPlace {
+    fn choose(diagram: &Diagram, node_count: usize, area: Rect) -> DiagramPlace {
+        if !diagram::fits(diagram, node_count, area) {
+            return DiagramPlace::Nowhere;
+        }
+        if let Body::Marks(_, described_pair) = diagram.body {
+            return DiagramPlace::OnGrid(described_pair);
+        }
+        if area.width >= WIDE_MIN_WIDTH
+            && let Some(split) = diagram::arrange(diagram, node_count, area)
+        {
+            return DiagramPlace::NextToGrid(split);
+        }
+        if let Body::Table(_) = diagram.body {
+            DiagramPlace::InsteadOfGrid
+        } else {
+            DiagramPlace::TextOnly
+        }
+    }
+}
+
 /// Draws the grid with its legend, and the protocol's diagram beside or beneath it.
 pub(super) fn draw_with_diagram(diagram: Option<&Diagram>, area: Rect, frame: &mut Frame<'_>) {
     let node_count = frame.scene().nodes.len();
@@ -254,25 +261,23 @@ pub(super) fn draw_with_diagram(diagram: Option<&Diagram>, area: Rect, frame: &m
 
     // The two nodes whose exchange the diagram's caption describes.
     let mut pair = None;
-    if let Some(diagram) = diagram
-        && diagram::fits(diagram, node_count, area)
-    {
-        if let Body::Marks(_, described_pair) = diagram.body {
-            // The grid itself shows the marks.
-            pair = described_pair;
-            draw_diagram_text(diagram, &mut rows, frame);
-        } else if area.width >= WIDE_MIN_WIDTH
-            && let Some(split) = diagram::arrange(diagram, node_count, area)
-        {
-            let diagram_area = split.diagram.intersection(rows.remaining);
-            diagram::draw(diagram, Mode::WithCluster, diagram_area, frame);
-            rows.remaining = split.cluster.intersection(rows.remaining);
-        } else if let Body::Table(_) = diagram.body {
-            // There is no room for both, and a table takes priority.
-            diagram::draw(diagram, Mode::Standalone, rows.remaining, frame);
-            return;
-        } else {
-            draw_diagram_text(diagram, &mut rows, frame);
+    if let Some(diagram) = diagram {
+        match DiagramPlace::choose(diagram, node_count, area) {
+            DiagramPlace::Nowhere => {}
+            DiagramPlace::OnGrid(described_pair) => {
+                pair = described_pair;
+                draw_diagram_text(diagram, &mut rows, frame);
+            }
+            DiagramPlace::NextToGrid(split) => {
+                let diagram_area = split.diagram.intersection(rows.remaining);
+                diagram::draw(diagram, Mode::WithCluster, diagram_area, frame);
+                rows.remaining = split.cluster.intersection(rows.remaining);
+            }
+            DiagramPlace::InsteadOfGrid => {
+                diagram::draw(diagram, Mode::Standalone, rows.remaining, frame);
+                return;
+            }
+            DiagramPlace::TextOnly => draw_diagram_text(diagram, &mut rows, frame),
         }
     }
 
@@ -315,23 +320,6 @@ fn draw_diagram_text(diagram: &Diagram, rows: &mut RowAllocator, frame: &mut Fra
         frame.put_lines(rows.bottom(rule.len() as u16), &rule, StyleRole::Muted);
     }
     frame.put_lines(rows.bottom(caption.len().max(1) as u16), &caption, StyleRole::Text);
-}
-
-/// An availability zone.
-struct Zone {
-    name: String,
-    /// The indices of its nodes.
-    nodes: Vec<usize>,
-}
-
-fn zones(scene: &WorldSnapshot) -> Vec<Zone> {
-    let mut nodes_by_zone: SmallMap<String, Vec<usize>> = SmallMap::new();
-    for node in 0..scene.nodes.len() {
-        let location = scene.places.get(node);
-        let name = location.map_or_else(String::new, |location| location.name(Domain::Zone));
-        nodes_by_zone.entry(name).or_default().push(node);
-    }
-    nodes_by_zone.into_iter().map(|(name, nodes)| Zone { name, nodes }).collect()
 }
 
 /// Draws each node inside a box for its zone. Returns each node's area, which is empty if it is
@@ -378,33 +366,6 @@ fn draw_zone_box(zone: &Zone, zone_box: Rect, has_failed: bool, canvas: &mut Can
     }
 }
 
-/// Lists the places for a zone's `count` nodes, centred in its box, as far as they fit. The first
-/// row is where that of the largest zone would be.
-fn node_slots(zone_box: Rect, cell: Size, count: u16, largest: u16) -> impl Iterator<Item = Rect> {
-    let per_row = nodes_per_row(zone_box.width, cell.width);
-    // Measure from the first glyph to the last name, without the blank part of the last cells. The
-    // nodes start at least inside the border and, on the left, one blank column.
-    let used_width = (per_row.min(count) - 1) * cell.width + cell.width.min(NAMED_WIDTH - 1);
-    let used_height = (largest.div_ceil(per_row) - 1) * cell.height + 1;
-    let left = zone_box.x + zone_box.width.saturating_sub(used_width).div_ceil(2).max(2);
-    let top = zone_box.y + (zone_box.height.saturating_sub(used_height) / 2).max(1);
-
-    (0..count)
-        .map(move |index| {
-            let x = left + (index % per_row) * cell.width;
-            let y = top + (index / per_row) * cell.height;
-            Rect::new(x, y, cell.width.min(NAMED_WIDTH), 1)
-        })
-        .take_while(move |slot| slot.y + 1 < zone_box.bottom())
-}
-
-/// Returns how many cells fit side by side in a zone's box. The last needs no gap after it.
-fn nodes_per_row(box_width: u16, cell_width: u16) -> u16 {
-    let inner_width = box_width.saturating_sub(ZONE_FRAME_WIDTH);
-    let gap = cell_width.saturating_sub(NAMED_WIDTH - 1);
-    ((inner_width + gap) / cell_width).max(1)
-}
-
 struct NodePainter {
     squares: Squares,
     partition: Partition,
@@ -440,69 +401,4 @@ impl NodePainter {
         }
         Rect { width: end - slot.x, ..slot }
     }
-}
-
-/// The size of each node's cell, and the box of each zone.
-struct Layout {
-    cell: Size,
-    zone_boxes: Vec<Rect>,
-}
-
-impl Layout {
-    /// Finds the largest cell size at which all nodes fit, or else the smallest. Zones are side by
-    /// side if possible, so that messages go in every direction.
-    fn find(zones: &[Zone], area: Rect) -> Layout {
-        let most_columns = (zones.len() as u16).clamp(1, ZONE_COLUMNS_MAX);
-        // First try the cells that are more than one row high, with the most columns of zones. Then
-        // try every cell with every number of columns. If none fits, the last attempt is clipped to
-        // the area.
-        let preferred =
-            CELL_SIZES.into_iter().filter(|cell| cell.height > 1).map(|cell| (cell, most_columns));
-        let fallbacks = CELL_SIZES
-            .into_iter()
-            .flat_map(|cell| (1..=most_columns).map(move |columns| (cell, columns)));
-
-        let mut layout = Layout { cell: Size::new(1, 1), zone_boxes: Vec::new() };
-        for (cell, columns) in preferred.chain(fallbacks) {
-            let Some(boxes) = arrange_zones(zones, cell, columns, area) else { continue };
-            let bottom = boxes.last().map_or(area.y, |last| last.bottom());
-            let top_margin = area.bottom().saturating_sub(bottom) / 2;
-            let centre = |zone_box: Rect| Rect { y: zone_box.y + top_margin, ..zone_box };
-            let zone_boxes =
-                boxes.into_iter().map(|zone_box| centre(zone_box).intersection(area)).collect();
-            layout = Layout { cell, zone_boxes };
-            if bottom <= area.bottom() {
-                break;
-            }
-        }
-        layout
-    }
-}
-
-/// Puts the zones' boxes in `columns` columns from the top of `area`. They may extend beneath it.
-/// Returns `None` if they would be too narrow.
-fn arrange_zones(zones: &[Zone], cell: Size, columns: u16, area: Rect) -> Option<Vec<Rect>> {
-    // There is one blank column between two boxes, and none after the last.
-    let width = ((area.width + 1) / columns).saturating_sub(1);
-    if width < ZONE_MIN_WIDTH {
-        return None;
-    }
-    let mut boxes = Vec::new();
-    let mut y = area.y;
-    for row in zones.chunks(usize::from(columns)) {
-        let height = row.iter().map(|zone| zone_height(zone, width, cell)).max()?;
-        for column in 0..row.len() as u16 {
-            boxes.push(Rect { x: area.x + column * (width + 1), y, width, height });
-        }
-        y += height;
-    }
-    Some(boxes)
-}
-
-/// Returns the height of a zone's box. The last row of cells takes only the one row of its glyphs.
-fn zone_height(zone: &Zone, box_width: u16, cell: Size) -> u16 {
-    let rows = (zone.nodes.len() as u16).div_ceil(nodes_per_row(box_width, cell.width));
-    // The borders take two rows. Tall cells also get a blank row inside each.
-    let padding = if cell.height > 2 { 4 } else { 2 };
-    rows.saturating_sub(1) * cell.height + 1 + padding
 }

@@ -1,12 +1,8 @@
-//! Shows a run's partitions and failed domains, as lines on the stage and as a sentence.
+//! Shows a run's partitions and failed zones, in the picture of a small cluster and as a sentence.
 //!
-//! A *fence* is a line around a group of cards: a wall around one side of a partition, or a thin
-//! frame around a failure domain, such as a zone. A *gate* is a gap in a wall through which clients
-//! still reach a node. A *cut* marks a broken link that no wall accounts for.
-//!
-//! The *stage* is the picture of a small cluster, in which each node is a box, called a *card*.
-//! Cards are identified by their index. A *wording* is one of several alternative texts, of which
-//! the longest that fits is drawn.
+//! `add_to` puts a `Fence`, a line around the boxes (`Card`s) of some nodes, in two cases: a wall
+//! goes around one side of a partition, and a thin frame around a failure domain, such as a zone.
+//! `note` describes the partition in words.
 
 use std::collections::BTreeSet;
 
@@ -21,10 +17,10 @@ use crate::tui::widgets::stage::{Cut, Fence, FenceKind, Stage};
 
 /// The most nodes that a sentence lists by name.
 const NAMES_MAX: usize = 4;
-/// The most gates in one wall.
+/// The most *gates* in one wall. A gate is a gap through which clients still reach a node.
 const GATES_MAX: usize = 2;
 
-/// Sets the fences and cuts of a stage.
+/// Adds the walls and frames to the picture, and marks each cut link that no wall accounts for.
 pub(super) fn add_to(stage: &mut Stage, run: &RunView<'_>, card_of: CardOf<'_>) {
     let partition = Partition::of(run);
     let domains = failed_domains(run);
@@ -85,9 +81,8 @@ impl FenceBuilder<'_> {
     /// Makes a fence around `nodes`. If they are a failed domain, its name is the preferred label.
     fn fence(&self, kind: FenceKind, nodes: &[Address], labels: &[&str]) -> Fence {
         let mut wordings = Vec::new();
-        // During an exam, `run.faults` is empty, because the learner must identify the fault. The
-        // fence is then drawn without a label.
-        if !self.run.faults.is_empty() {
+        // An exam hides its fault, which a label would reveal.
+        if self.run.has_known_faults() {
             let matching = self.domains.iter().filter(|domain| domain.nodes == nodes);
             wordings.extend(matching.map(|domain| domain.name.clone()));
             wordings.extend(labels.iter().map(|label| (*label).to_owned()));
@@ -160,10 +155,9 @@ fn cut_links(cuts: &BTreeSet<(Address, Address)>) -> impl Iterator<Item = CutLin
         .filter(|link| link.is_one_way || link.from < link.to)
 }
 
-/// Says which messages a partition stops, in wordings from longest to shortest.
+/// Says which messages a partition stops. Returns alternative texts, longest first.
 pub(super) fn note(run: &RunView<'_>) -> Option<Vec<String>> {
-    // Either there is no fault, or an exam hides it.
-    if run.faults.is_empty() {
+    if !run.has_known_faults() {
         return None;
     }
     let partition = Partition::of(run);

@@ -50,9 +50,8 @@ pub(super) fn draw(
 
     if frame.is_still() {
         packets = choose_arrows(&packets, &node_areas, pair);
-    } else if frame.summary.focus.is_none() {
-        // Playback is not limited to one topic, such as an election, so there may be too many
-        // messages.
+    } else if !frame.summary.follows_topics() {
+        // Playback shows the messages of all topics at once, so there may be too many.
         label_only_notable(&mut packets, frame);
         packets.truncate(usize::from(area.width) * usize::from(area.height) / CELLS_PER_MESSAGE);
     }

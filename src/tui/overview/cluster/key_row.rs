@@ -93,11 +93,7 @@ impl KeyRow {
         if row.is_empty() {
             return;
         }
-        // `focus` is set while the lab plays one topic at a time. A gossip update gets no steps,
-        // because it has only one kind of step, and its curve already shows its progress.
-        let has_steps = frame.summary.focus.is_some()
-            && !matches!(frame.summary.topic, Some(Topic::Update { .. }));
-        if has_steps && !frame.is_still() {
+        if shows_steps(frame) {
             self.draw_steps(row, frame);
             return;
         }
@@ -218,6 +214,15 @@ impl KeyRow {
             self.sentence = None;
         }
     }
+}
+
+/// Returns whether the row lists the steps of the topic that is playing, in place of the legend.
+const fn shows_steps(frame: &Frame<'_>) -> bool {
+    if frame.is_still() || !frame.summary.follows_topics() {
+        return false;
+    }
+    // A gossip update has only one kind of step, and its curve already shows its progress.
+    !matches!(frame.summary.topic, Some(Topic::Update { .. }))
 }
 
 /// Wraps text to the width of `area`. Returns `None` if it needs more rows than `area` has.

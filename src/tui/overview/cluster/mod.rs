@@ -1,19 +1,17 @@
-//! Draws a cluster: its nodes, their messages, and the protocol's diagram beside them.
+//! Draws a cluster: its nodes, their messages, and beside them the protocol's `Diagram` of its own
+//! state, such as a table of each node's votes.
 //!
-//! A small cluster is drawn on a *stage* (`widgets::stage`): a ring of *cards*, one box for each
-//! node, with messages travelling between them. `staging` assembles it from these parts:
+//! A small cluster is a ring of *cards*, one box for each node, with messages travelling between
+//! them. `staging` assembles that picture from these parts:
 //!
 //! - `seating` chooses the sizes of the cards.
 //! - `node_box` fills in the nodes' cards, and `outsiders` those of the clients and the monitor.
-//! - `cited` adds the requests and values that the headline names while it describes a violation.
+//! - `cited` adds the requests and values that are the evidence for a violation.
 //! - `packets` chooses the messages.
 //! - `fences` puts walls around the sides of a partition.
 //!
 //! A larger cluster is drawn by `dense_grid`. Beneath either is a `key_row` that explains the
-//! picture.
-//!
-//! The *diagram* is the protocol's own view of its state, such as a table of each node's votes. The
-//! *headline* is the overview's short summary of the run. All submodules draw through one `Frame`.
+//! picture. All submodules draw through one `Frame`.
 
 mod cited;
 pub mod dense_grid;
@@ -32,6 +30,7 @@ mod staging;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod zone_layout;
 
 use diagram::Mode;
 pub(super) use diagram::min_height as min_diagram_height;
@@ -103,7 +102,7 @@ impl<'a> Frame<'a> {
     }
 
     const fn run(&self) -> &'a RunView<'a> {
-        self.summary.moment
+        self.summary.view()
     }
 
     const fn session(&self) -> &'a Session {
@@ -120,7 +119,7 @@ impl<'a> Frame<'a> {
 
     /// Returns whether a lesson or talk is asking a question, whose answer must stay hidden.
     const fn is_question_open(&self) -> bool {
-        self.options.asks
+        self.options.is_question_open()
     }
 
     /// Returns whether messages are drawn as whole arrows, and not in motion.

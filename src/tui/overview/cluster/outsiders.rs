@@ -1,11 +1,7 @@
-//! The cards of the *outsiders*, which are not nodes: the clients and the monitor.
+//! Fills in the boxes (`Card`s) of the clients and the monitor in the picture of a cluster.
 //!
 //! All clients share one card, with a line for each. The monitor has a card only if its health
 //! checks matter: if it disagrees with the clients, a gray fault is active, or a task is about it.
-//!
-//! A *card* is a box in the picture of a cluster. A *gray* fault fails clients' requests while
-//! health checks pass, and a *false alarm* is the reverse. The *headline* is the overview's
-//! short summary of the run, which may cite requests as evidence for a violation.
 
 use std::collections::BTreeSet;
 
@@ -39,15 +35,15 @@ const RECORDS_MAX: usize = 2_000;
 
 pub(super) struct ClientsCard {
     pub card: Card,
-    /// The client of each line, from the top. A client may have two if the headline cites its
-    /// requests.
+    /// The client of each line, from the top. A client has two lines if two of its requests are
+    /// the evidence for a violation.
     pub listed: Vec<Address>,
 }
 
 impl ClientsCard {
     /// Fills in the card. If it `is_bare`, it has no border.
     pub fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> ClientsCard {
-        let run = summary.moment;
+        let run = summary.view();
         let mut card = Card { is_bare, ..Card::new("clients", size) };
         // Extra load comes from the clients, so that fault is named on their card.
         let extra_load = unhealed_faults(run)
@@ -73,7 +69,8 @@ impl ClientsCard {
     }
 }
 
-/// Returns lines for the requests that the headline cites, or else for the worst-affected clients.
+/// Returns lines for the requests that are the evidence for a violation, or else for the
+/// worst-affected clients.
 fn card_lines(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Vec<ClientLine> {
     // A border takes two rows. Within it, a line may also use one column of the padding.
     let rows = usize::from(if is_bare { size.height } else { size.height - 2 });
@@ -85,7 +82,7 @@ fn card_lines(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Vec<Client
 
     // A line such as `+2 clients` counts the unlisted clients. Without a border, it needs one of
     // the rows.
-    let needs_count_row = is_bare && usize::from(summary.moment.scene.clients) > rows;
+    let needs_count_row = is_bare && usize::from(summary.scene().clients) > rows;
     let count = if needs_count_row { rows - 1 } else { rows };
     worst_affected(summary, count)
         .into_iter()
@@ -95,8 +92,8 @@ fn card_lines(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Vec<Client
 
 /// Lists the `count` worst-affected clients, sorted by address.
 fn worst_affected(summary: &RunSummary<'_>, count: usize) -> Vec<Address> {
-    let mut clients: Vec<Address> = clients(summary.moment.scene).collect();
-    clients.sort_by_cached_key(|client| RequestResult::of(summary, *client).priority());
+    let mut clients: Vec<Address> = clients(summary.scene()).collect();
+    clients.sort_by_cached_key(|client| RequestResult::of(summary, *client).kind());
     clients.truncate(count);
     clients.sort_by_key(|client| *client);
     clients
@@ -124,20 +121,23 @@ impl RequestResult {
         }
     }
 
-    /// Returns a sort key that puts the worst result first. The style identifies the kind of
-    /// result.
-    const fn priority(&self) -> u8 {
-        match self.style {
-            // Failed or late.
-            StyleRole::Failure => 0,
-            // Waiting, and not yet late.
-            StyleRole::Text => 1,
-            // Successful.
-            _ if self.word.is_none() => 2,
-            // Idle or declined.
-            _ => 3,
+    const fn kind(&self) -> ResultKind {
+        match (self.style, self.word) {
+            (StyleRole::Failure, _) => ResultKind::FailedOrLate,
+            (StyleRole::Text, _) => ResultKind::Waiting,
+            (_, None) => ResultKind::Succeeded,
+            (_, Some(_)) => ResultKind::IdleOrDeclined,
         }
     }
+}
+
+/// The order in which clients get a line on the card, worst result first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum ResultKind {
+    FailedOrLate,
+    Waiting,
+    Succeeded,
+    IdleOrDeclined,
 }
 
 /// Returns a line such as `c1 write →n1 ✓`. Leaves out the verb or the node to fit in `room`
@@ -177,7 +177,7 @@ pub(super) fn client_line(summary: &RunSummary<'_>, client: Address, room: usize
 /// Returns the node to which the latest attempt of a request was sent.
 fn contacted_node(summary: &RunSummary<'_>, request: &Operation) -> Option<Address> {
     let (client, serial) = request.call;
-    let records = summary.moment.session.newest_records().take(RECORDS_MAX);
+    let records = summary.session().newest_records().take(RECORDS_MAX);
     records.filter(|record| record.who == Some(client)).find_map(|record| match record.what {
         EventKind::Sent { to, detail } if detail.request_serial() == Some(serial) => Some(to),
         _ => None,
@@ -212,7 +212,7 @@ pub(super) struct MonitorReport {
 impl MonitorReport {
     /// Chooses the report to show. Returns `None` if the monitor needs no card.
     pub fn choose(summary: &RunSummary<'_>) -> Option<MonitorReport> {
-        let active_findings = summary.moment.standing;
+        let active_findings = summary.view().active_findings();
         // Prefer a report that the clients contradict, and among those the one about the followed
         // node.
         let contradicted = active_findings
@@ -225,20 +225,20 @@ impl MonitorReport {
 
         // A gray fault concerns the monitor from the start, before enough requests have failed to
         // prove it.
-        match unhealed_faults(summary.moment).rfind(|fault| is_gray(fault)) {
+        match unhealed_faults(summary.view()).rfind(|fault| is_gray(fault)) {
             Some(fault) => MonitorReport::on_target(summary, fault),
             None if summary.shows_monitor => MonitorReport::routine(summary),
             None => None,
         }
     }
 
-    /// Returns the report behind a finding of a gray failure or a false alarm. Ignores a *plain
-    /// outage*: a finding about a node that is simply crashed, paused, partitioned or recovering.
+    /// Returns the report behind a gray failure, in which a node passes health checks and fails its
+    /// clients, or behind a false alarm, which is the reverse. Ignores a finding about a node that
+    /// is simply crashed, paused, partitioned or recovering.
     fn from_finding(summary: &RunSummary<'_>, finding: &Finding) -> Option<MonitorReport> {
         let (Subject::Node(node) | Subject::Pair(node, _)) = finding.subject else { return None };
-        let is_kind = |kind| {
-            properties::is(finding, &[kind]) && !is_plain_outage(summary.moment.session, finding)
-        };
+        let is_kind =
+            |kind| properties::is(finding, &[kind]) && !is_plain_outage(summary.session(), finding);
         if is_kind(&gray_failure::KIND) && summary.assessment.is_error(finding) {
             Some(MonitorReport { node, is_healthy: true, is_contradicted: true })
         } else if is_kind(&false_alarm::KIND) {
@@ -250,7 +250,7 @@ impl MonitorReport {
 
     /// Returns the report on a fault's target.
     fn on_target(summary: &RunSummary<'_>, fault: &Fault) -> Option<MonitorReport> {
-        let run = summary.moment;
+        let run = summary.view();
         if run.scene.monitors == 0 {
             return None;
         }
@@ -263,9 +263,9 @@ impl MonitorReport {
 
     /// Returns the monitor's alarm, or else its report on the faulty node or the leader.
     fn routine(summary: &RunSummary<'_>) -> Option<MonitorReport> {
-        let mut nodes = summary.moment.scene.nodes.iter().map(|node| node.address);
+        let mut nodes = summary.scene().nodes.iter().map(|node| node.address);
         let unhealthy = nodes.find(|node| client_status::is_reported(summary, *node));
-        let leader = summary.rightful().map(|leader| leader.address);
+        let leader = summary.current_leader().map(|leader| leader.address);
         let node = unhealthy.or(summary.faulty_node()).or(leader)?;
         Some(MonitorReport { node, is_healthy: unhealthy.is_none(), is_contradicted: false })
     }
@@ -296,7 +296,7 @@ impl MonitorReport {
     }
 }
 
-/// Returns whether this node is the current *topic*, to which the picture limits its arrows.
+/// Returns whether the picture shows only the messages about this node's health.
 fn is_followed(summary: &RunSummary<'_>, node: Address) -> bool {
     summary.topic == node.node().map(Topic::Member)
 }

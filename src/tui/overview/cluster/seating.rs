@@ -141,10 +141,10 @@ impl Plan {
         if self.area.width < NARROW_WIDTH {
             ArrowBudget::OneExchange
         } else if self.is_low() {
-            ArrowBudget::Low
+            ArrowBudget::OneOrTwoExchanges
         } else if node_count > 4 && self.area.width < TWO_WAY_MIN_WIDTH {
             // Slanted arrows in both directions need a wide ring to be told apart.
-            ArrowBudget::Narrow
+            ArrowBudget::OneOrTwoExchangesAndClient
         } else if free_cells < SPACIOUS_CELLS {
             ArrowBudget::OneHub
         } else {

@@ -1,17 +1,9 @@
-//! Draws a small cluster as a ring of cards, with its partitions and messages.
+//! Draws a small cluster as a ring of *cards*: one box for each node, one for all clients, and one
+//! for the monitor.
 //!
-//! This module fills in a `Stage`, which is plain data that refers to cards by index. The nodes'
-//! cards come first, then those of the clients and the monitor. After them come the *ports*: the
-//! single lines of the clients' card, at which each client's messages start and end.
-//!
-//! A *card* is the box of one node, of all clients, or of the monitor. *Outsiders* are the cards
-//! that are not nodes, and a *member* is a node, a client or a monitor. `draw` chooses the sizes
-//! (`Plan`), adds the cards, the partitions' walls and the messages, draws the stage, and builds
-//! the *key row*, the line of text beneath it.
-//!
-//! A *low* ring has fewer than `LOW_HEIGHT` rows, so it leaves out details. A message's arrow is
-//! explained by a *label* beside it, by an entry in the key row's *legend*, or by the key row's
-//! *sentence*. The key row also has *notes* about faults.
+//! `draw` chooses the cards' sizes and fills in a `Stage`, the plain data for the picture, with the
+//! cards, the partitions' walls and the messages. It then draws the stage, and builds the `KeyRow`,
+//! the line of text beneath the picture that explains it.
 
 use std::mem;
 
@@ -54,7 +46,7 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     if sentence_replaces_legend {
         remove_names(&mut stage.packets);
     }
-    // In a low ring, a link is too short to be seen as a line.
+    // In a ring of few rows, the faint line that links two cards is too short to be seen.
     if !plan.is_low() {
         stage.links = mem::take(&mut traffic.links);
     }
@@ -71,7 +63,7 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     key
 }
 
-/// Removes the messages' names. The legend lists only messages that have one.
+/// Keeps messages out of the key row's legend, which lists only those that have a name.
 fn remove_names(packets: &mut [Packet]) {
     for packet in packets {
         packet.names.clear();
@@ -81,8 +73,8 @@ fn remove_names(packets: &mut [Packet]) {
 /// Returns a key row that explains the arrows. `unlabelled` has the indices of the packets that
 /// were drawn without a label.
 fn key_row(packets: &[Packet], unlabelled: &[usize], traffic: Traffic, plan: &Plan) -> KeyRow {
-    // A low ring omits the sentence if every arrow has a label and no fault has affected the main
-    // arrows.
+    // A ring of few rows omits the sentence that describes the arrows if every arrow has a label
+    // beside it, and no fault has affected the main arrows.
     let labels_suffice = unlabelled.is_empty() && !traffic.shows_fault;
 
     let mut key = KeyRow::explaining(packets, unlabelled, traffic.legend.as_deref());
@@ -101,7 +93,10 @@ fn fallback_sentence(monitor: Option<MonitorReport>, frame: &Frame<'_>) -> Optio
     }
 }
 
-/// The indices of the cards and ports on a stage.
+/// The indices by which a stage refers to its cards and ports.
+///
+/// The nodes' cards come first, then those of the clients and the monitor, and then the *ports*. A
+/// port is one client's line on the clients' card, where that client's messages start and end.
 #[derive(Default)]
 struct Indices {
     clients_card: Option<usize>,
@@ -120,7 +115,8 @@ impl Indices {
         }
     }
 
-    /// Returns where a member's messages start and end: its port if it has one, or else its card.
+    /// Returns where the messages of a node, client or monitor start and end: at its port if it has
+    /// one, or else at its card.
     fn endpoint_of(&self, member: Address) -> Option<usize> {
         match self.listed_clients.iter().rposition(|client| *client == member) {
             Some(line) => Some(self.first_port + line),
@@ -154,7 +150,7 @@ fn add_cards(
     {
         indices.monitor_card = Some(add_outsider(stage, report.card(size)));
         if belongs_above_clients(report, nodes.len()) {
-            // Outsiders are stacked from the top, and the monitor was added after the clients.
+            // These two cards are stacked from the top, and the monitor's was added second.
             stage.outsiders.reverse();
         }
     }
@@ -180,7 +176,7 @@ fn belongs_above_clients(report: MonitorReport, node_count: usize) -> bool {
     shares_left_side && probes_bottom_row
 }
 
-/// Adds a card that is not a node's, and returns its index.
+/// Adds the card of the clients or of the monitor, and returns its index.
 fn add_outsider(stage: &mut Stage, card: Card) -> usize {
     let index = stage.cards.len();
     stage.cards.push(card);

@@ -12,7 +12,7 @@ use crate::english;
 use crate::lab::text::fault_descriptions::names;
 use crate::narration::shots::{Shot, Step};
 use crate::sim::{Address, Instant, ProcessState};
-use crate::tui::overview::summary::RunSummary;
+use crate::tui::overview::summary::{RunSummary, request_history};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -33,7 +33,7 @@ struct Item {
 
 /// Returns the row in at most `room` columns. The oldest items are dropped first.
 pub(super) fn line(summary: &RunSummary<'_>, room: usize) -> Spans {
-    let now = summary.moment.scene.now;
+    let now = summary.scene().now;
     let mut items = summary.shot().map(|shot| items_so_far(shot, now)).unwrap_or_default();
     if let Some(text) = describe_wait(summary) {
         items.push(Item { text, sent_at: None });
@@ -112,7 +112,7 @@ fn describe_wait(summary: &RunSummary<'_>) -> Option<Spans> {
 /// Returns whether none of the topic's messages was sent within a message's usual delay.
 fn is_idle(summary: &RunSummary<'_>) -> bool {
     let Some(shot) = summary.shot() else { return true };
-    let run = summary.moment;
+    let run = summary.view();
     let delay = run.session.usual_message_delay();
     let mut messages = shot.steps.iter().flat_map(|step| &step.messages);
     !messages.any(|message| (message.sent_at..message.sent_at + delay).contains(&run.scene.now))
@@ -121,7 +121,7 @@ fn is_idle(summary: &RunSummary<'_>) -> bool {
 /// Names the nodes that wait for the topic's next timeout, with a bar for the time that is left. A
 /// large cluster names only the node whose timer expires.
 fn waiting_nodes(summary: &RunSummary<'_>) -> Option<Spans> {
-    let run = summary.moment;
+    let run = summary.view();
     let timeout = summary.awaited_timeout()?;
     let awaited = run.session.facts().awaited(timeout.timer)?;
 
@@ -141,9 +141,9 @@ fn waiting_nodes(summary: &RunSummary<'_>) -> Option<Spans> {
 
 /// Names the followed request's client, once it has waited for longer than a healthy run needs.
 fn waiting_client(summary: &RunSummary<'_>) -> Option<Spans> {
-    let session = summary.moment.session;
+    let session = summary.session();
     let request_id @ (client, _) = summary.shot()?.call?;
-    let history = session.panel().truth().history();
+    let history = request_history(session);
     let request = history.open().find(|request| request.call == request_id)?;
     let is_long =
         summary.ago(request.called_at).0 > LONG_WAIT_DELAYS * session.usual_message_delay().0;
@@ -152,7 +152,7 @@ fn waiting_client(summary: &RunSummary<'_>) -> Option<Spans> {
 
 /// Names the running voters if they are too few for a quorum.
 fn missing_quorum(summary: &RunSummary<'_>) -> Option<Spans> {
-    let run = summary.moment;
+    let run = summary.view();
     let voting = summary.assessment.cluster.voting.as_ref()?;
     // If a write needs every voter, there is no quorum to speak of. If no voter is running, there
     // is no node to name.

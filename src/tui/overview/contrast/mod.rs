@@ -9,7 +9,7 @@ pub(crate) mod results;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::headline::walkthrough::verdict_word;
+use super::headline::verdict_words::verdict_word;
 use super::headline::{Headline, StyledWord};
 use super::illustration::Illustration;
 use super::side_by_side::{self, Lane};

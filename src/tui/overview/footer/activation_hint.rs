@@ -2,6 +2,7 @@
 //! that would activate it.
 
 use super::next_step_hint::Next;
+use super::{CRASH_RECOVERY_DIGIT, CRASH_STOP_DIGIT};
 use crate::faults::Target;
 use crate::faults::classes::crash_recovery;
 use crate::lab::what_if::trigger::Trigger;
@@ -9,10 +10,6 @@ use crate::sim::{Address, FaultId};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::Keymap;
-
-/// The digits of the keys that inject these two failure classes.
-const CRASH_STOP_DIGIT: char = '1';
-const CRASH_RECOVERY_DIGIT: char = '2';
 
 /// What is known about how to activate a latent fault.
 #[derive(Clone, Copy, Debug)]

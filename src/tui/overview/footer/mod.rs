@@ -7,6 +7,7 @@
 pub(crate) mod activation_hint;
 pub(crate) mod failure_class_keys;
 pub mod next_step_hint;
+mod untried_class;
 
 use next_step_hint::Next;
 use ratatui::buffer::Buffer;
@@ -28,6 +29,11 @@ use crate::tui::widgets::theme::StyleRole;
 const CLASS_BAR_MIN_ROWS: u16 = 14;
 /// Number of blank columns between the class bar and key hints in the same row.
 const HINTS_GAP: u16 = 4;
+
+/// The digits of the keys that inject these failure classes.
+const CRASH_STOP_DIGIT: char = '1';
+const CRASH_RECOVERY_DIGIT: char = '2';
+const CORRELATED_DIGIT: char = '7';
 
 /// Draws the keys, and above them a status message, the selected event or a suggestion.
 pub(super) fn draw(

@@ -9,52 +9,21 @@
 //! `selected` is the target that the next fault would hit.
 
 use super::activation_hint::{self, Advice};
+use super::untried_class::{self, opens_menu};
 use crate::english;
 use crate::faults;
 use crate::faults::Target;
-use crate::faults::classes::gray;
 use crate::incidents::Repair;
+use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
-use crate::lab::{Origin, Session};
 use crate::narration::lab_experiments::{Comparison, LabExperiment};
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
 use crate::tui::input::action::Action;
-use crate::tui::input::{action, command::Command, keymap::Keymap};
+use crate::tui::input::{command::Command, keymap::Keymap};
 use crate::tui::overview::is_service_graph;
 use crate::tui::overview::summary::RunSummary;
-
-/// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`
-/// in the prompt is replaced with the fault's target.
-const PROMPTS: [(char, &str); 9] = [
-    ('1', "Crash #. Do clients notice?"),
-    ('8', "Partition #. Does it notice?"),
-    ('4', "Slow # down. When does slow look like crashed?"),
-    ('3', "Drop half of #'s messages. Is that worse than a crash?"),
-    ('5', "Make # fail requests but pass health checks."),
-    ('7', "Cut the power to a whole zone. Is a quorum left?"),
-    ('9', "Send ten times as many requests. What fails first?"),
-    // These two come last. Healing does not undo a Byzantine node's messages, and after a restart
-    // the target remains the restarted node, which is now a follower.
-    ('6', "Make # send conflicting messages. Is it detected?"),
-    ('2', "Crash and restart #. What is its role afterwards?"),
-];
-
-/// Suggested faults for a service graph, in the same format as `PROMPTS`.
-const SERVICE_PROMPTS: [(char, &str); 9] = [
-    ('4', "Slow # down. Which service is affected first?"),
-    ('2', "Crash and restart #. Does the system recover by itself?"),
-    ('1', "Crash #. For how long does it still get requests?"),
-    ('5', "Make # fail requests but pass health checks."),
-    ('8', "Partition #. Which timeout expires first?"),
-    ('9', "Send ten times as many requests. What fails first?"),
-    ('3', "Drop half of #'s messages. How many retries follow?"),
-    ('7', ZONE_PROMPT_WITHOUT_QUORUM),
-    ('6', "Make # return wrong responses. Is it detected?"),
-];
-
-const ZONE_PROMPT_WITHOUT_QUORUM: &str = "Cut the power to a whole zone. What is left?";
 
 /// A suggestion in the footer for what the user could try next.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,7 +65,8 @@ pub(crate) enum TourStep {
     Compare(&'static Comparison),
     /// The run has become unsafe or has not recovered, and its comparison has been seen.
     Restart,
-    /// Both experiments, or a class and its defence, are over, and nothing else has been tried since.
+    /// The user has finished both experiments, or has tried a class and its defence, and has
+    /// injected nothing since.
     Done,
 }
 
@@ -109,18 +79,12 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
         .unwrap_or_else(|| read(summary, selected, &|action| keymap.key(action)))
 }
 
-/// Returns a prompt if the user has aimed faults at the leader while there is none, so that they
-/// have hit no node yet.
+/// Returns a prompt if some of the user's faults target the leader while there is none.
 fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
-    // Skip the first fault: this is about faults that wait because an earlier one removed the
-    // leader. An armed fault waits for a trigger of its own, and not for a leader.
-    let waiting = summary.assessment.faults.iter().skip(1).filter(|assessed| {
-        assessed.fault.origin == Origin::Hand
-            && assessed.fault.spec.wants_leader()
-            && assessed.targets.is_empty()
-            && assessed.healed.is_none()
-            && !assessed.is_armed
-    });
+    // Skip the run's first fault. The prompt is for a user who, for example, crashes the leader
+    // twice in a row, so that the second crash finds no leader.
+    let later_faults = summary.assessment.faults.iter().skip(1);
+    let waiting = later_faults.filter(|assessed| waits_for_leader(assessed));
     let ids: Vec<FaultId> = waiting.map(|assessed| assessed.fault.id).collect();
     let subject = match ids[..] {
         [] => return None,
@@ -129,6 +93,16 @@ fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
         _ => format!("{} faults wait", ids.len()),
     };
     Some(format!("{subject} for the next leader. To hit a node now, select it first."))
+}
+
+/// Returns whether the user has injected a fault into "the leader", and it has hit no node yet.
+fn waits_for_leader(assessed: &AssessedFault) -> bool {
+    // An armed fault waits for a trigger of its own, and not for a leader.
+    if assessed.is_armed || assessed.healed.is_some() {
+        return false;
+    }
+    let is_from_user = assessed.fault.origin == Origin::Hand;
+    is_from_user && assessed.fault.spec.wants_leader() && assessed.targets.is_empty()
 }
 
 /// Returns the suggestion for the current step of the tour, if there is one and it can be taken.
@@ -179,7 +153,7 @@ fn tour_hint(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Op
             Next::new(keymap.key(Action::Again), format!("{reason} Restart to try the next class."))
         }
         TourStep::Repair(None) | TourStep::Done => {
-            suggest_untried_class(summary, selected, &|action| keymap.key(action))
+            untried_class::suggest(summary, selected, &|action| keymap.key(action))
         }
     })
 }
@@ -204,7 +178,7 @@ fn class_keys(
 ) -> Option<String> {
     let leader = summary.assessment.cluster.leaders.first().map(|(node, _)| Target::Node(*node));
     let is_leader_selected = *selected == Target::Leader || Some(selected) == leader.as_ref();
-    if !is_leader_selected || !summary.view().faults.is_empty() {
+    if !is_leader_selected || summary.view().has_known_faults() {
         return None;
     }
     let session = summary.session();
@@ -217,11 +191,6 @@ fn class_keys(
     let digit = faults::class(&experiment.fault).digit;
     let key = keymap.key(Action::Class(digit));
     Some(if opens_menu(digit, session) { format!("{key} {}", variant.letter) } else { key })
-}
-
-/// Returns whether a failure class has several fault types, so that its key opens a menu.
-fn opens_menu(digit: char, session: &Session) -> bool {
-    action::menu_variants(digit, Some(session.scenario())).nth(1).is_some()
 }
 
 /// Chooses a suggestion from the state of the run. `key` returns the name of the key bound to an
@@ -251,24 +220,22 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     }
 
     let has_violation = assessment.violation().is_some();
-    // `chains` holds the causal chains that an explanation has found.
-    let is_explained = !summary.view().chains.is_empty();
-    if (has_failed || has_violation) && !is_explained {
+    if (has_failed || has_violation) && !summary.view().has_explanation() {
         return Next::new(key(Action::Why), "How did this happen?".to_owned());
     }
     if assessment.active_fault().is_some() {
         return suggest_healing(summary, selected, key(Action::Heal));
     }
 
-    // Suggest no fault before the scenario's first scheduled one. If that followed the user's
-    // fault, it would look like its effect.
-    if summary.view().faults.is_empty()
+    // Suggest no fault before the scenario's first scheduled one. A scheduled crash right after
+    // the user's fault, for example, would look like an effect of the user's fault.
+    if !summary.view().has_known_faults()
         && let Some(at) = session.scenario().faults.iter().map(|scheduled| scheduled.at).min()
         && at.0 > session.clock().0
     {
         return Next::without_keys(format!("This scenario injects a fault at {at}."));
     }
-    suggest_untried_class(summary, selected, key)
+    untried_class::suggest(summary, selected, key)
 }
 
 /// Suggests healing the faults on the selected target. If it has none, suggests pressing the key
@@ -291,103 +258,10 @@ fn suggest_healing(summary: &RunSummary<'_>, selected: &Target, heal_key: String
     Next::new(heal_key, prompt)
 }
 
-/// Suggests the first failure class that the user has not tried and that the lab would accept.
-fn suggest_untried_class(
-    summary: &RunSummary<'_>,
-    selected: &Target,
-    key: &dyn Fn(Action) -> String,
-) -> Next {
-    let session = summary.session();
-    let prompts = if is_service_graph(summary.view()) { SERVICE_PROMPTS } else { PROMPTS };
-    let untried = prompts
-        .into_iter()
-        .find(|(digit, _)| !has_tried(*digit, summary) && can_inject(*digit, selected, session));
-    let Some((digit, usual_prompt)) = untried else {
-        let prompt = "You have tried every class. Which protocol tolerates which?".to_owned();
-        return Next::new(key(Action::Table), prompt);
-    };
-
-    let prompt = special_prompt(digit, summary).unwrap_or(usual_prompt);
-    // A gray failure acts only on client requests, so the lab may aim it at another node than the
-    // selected one.
-    let target = match &summary.gray_target {
-        Some(gray_target) if digit == gray::GRAY.digit => gray_target,
-        _ => selected,
-    };
-
-    // In a class's menu, a second press of its key picks a fault type.
-    let class_key = key(Action::Class(digit));
-    let keys =
-        if opens_menu(digit, session) { format!("{class_key} {class_key}") } else { class_key };
-    Next::new(keys, prompt.replace('#', &target_name(target, summary)))
-}
-
-/// Returns whether the user has tried the class that a digit injects, in this run or an earlier one.
-fn has_tried(digit: char, summary: &RunSummary<'_>) -> bool {
-    // A digit's menu may have a second class, which the prompt is not about.
-    let Some(class) = action::classes(digit).next() else { return false };
-    let mut injected = summary.view().faults.iter();
-    injected.any(|(fault, _)| faults::class(&fault.spec).name == class.name)
-        || summary.tried_classes.contains(&class.name)
-}
-
-/// Returns whether the lab would accept the default fault of the class that a digit injects.
-fn can_inject(digit: char, target: &Target, session: &Session) -> bool {
-    let scenario = session.scenario();
-    let Some((_, variant)) = action::menu_variants(digit, Some(scenario)).next() else {
-        return false;
-    };
-    session.refusal(&(variant.make)(target, scenario.nodes)).is_none()
-}
-
-/// Returns a replacement for a prompt that asks about clients, roles or a quorum, if the protocol
-/// has none.
-fn special_prompt(digit: char, summary: &RunSummary<'_>) -> Option<&'static str> {
-    let cluster = &summary.assessment.cluster;
-    let has_roles = cluster.has_stable_leader(summary.session());
-    // The digits are those of crash-stop (1), crash-recovery (2) and correlated failure (7).
-    match digit {
-        '1' if cluster.is_failure_detector => Some("Crash #. Who notices?"),
-        '2' if !has_roles && !is_service_graph(summary.view()) => {
-            Some("Crash and restart #. What does it still know?")
-        }
-        '7' if cluster.voting.is_none() => Some(ZONE_PROMPT_WITHOUT_QUORUM),
-        _ => None,
-    }
-}
-
-/// Names a target for a prompt. A node that leads is named by its role, such as "the primary".
-fn target_name(target: &Target, summary: &RunSummary<'_>) -> String {
-    let leaders = summary.leaders();
-    if let Some(leader) = leaders.iter().find(|leader| *target == Target::Node(leader.address)) {
-        format!("the {}", summary.view().words().role(leader.glance.role))
-    } else if *target == Target::Leader && leaders.is_empty() {
-        "a node".to_owned()
-    } else {
-        target.to_string()
-    }
-}
-
 /// Returns the footer label for the target of the next fault.
 pub fn breaks(target: &Target) -> String {
     match target {
         Target::Leader => "target leader".to_owned(),
         target => format!("target {target}"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::faults::FAULTS;
-
-    #[test]
-    fn each_class_is_asked_about_once() {
-        for class in FAULTS {
-            for prompts in [PROMPTS, SERVICE_PROMPTS] {
-                let times = prompts.iter().filter(|(digit, _)| *digit == class.digit).count();
-                assert_eq!(times, 1, "{}", class.name);
-            }
-        }
     }
 }

@@ -36,6 +36,9 @@ const fn one_sentence(text: String) -> [String; 2] {
 pub(super) fn of(summary: &RunSummary<'_>) -> [String; 2] {
     let assessment = &summary.assessment;
     let cluster = &assessment.cluster;
+    if summary.is_playing && changes_too_fast_to_read(assessment) {
+        return NO_SENTENCES;
+    }
     match assessment.state {
         State::Unsafe(finding) => {
             explain_violation(summary, summary.subject.finding.as_ref().unwrap_or(finding))
@@ -52,20 +55,7 @@ pub(super) fn of(summary: &RunSummary<'_>) -> [String; 2] {
             None => NO_SENTENCES,
         },
         State::Overloaded => one_sentence(sentences::overload(assessment)),
-        // Counts of votes or of updated nodes keep changing while the run plays. The sentence about
-        // the followed election or update (see `topic`) is shown instead.
-        State::Starting | State::NoLeader | State::Spreading | State::Converged
-            if summary.is_playing =>
-        {
-            NO_SENTENCES
-        }
-        // If the picture follows one update, omit the count below, which is about the newest
-        // update.
-        State::Spreading | State::Converged if topic::has_spread(summary).is_some() => NO_SENTENCES,
-        State::Spreading | State::Converged => one_sentence(format!(
-            "The newest update is on {} of {} running nodes.",
-            cluster.informed, cluster.running
-        )),
+        State::Spreading | State::Converged => explain_spreading(summary),
         State::Starting | State::NoLeader => one_sentence(election_progress(summary)),
         State::StaleLeader { old, new } => {
             one_sentence(format!("{new} replaced {old}, which has not stepped down."))
@@ -85,8 +75,6 @@ pub(super) fn of(summary: &RunSummary<'_>) -> [String; 2] {
         State::Unnoticed | State::Detected | State::Injected => {
             [latest_fault(summary).unwrap_or_default(), reaction(summary)]
         }
-        // "No request has finished yet" would be out of date before it could be read.
-        State::Healthy if summary.is_playing && awaits_first_response(assessment) => NO_SENTENCES,
         State::Lagging(finding) => {
             one_sentence(describe_finding(assessment, summary.subject.in_place_of(finding)))
         }
@@ -96,8 +84,32 @@ pub(super) fn of(summary: &RunSummary<'_>) -> [String; 2] {
     }
 }
 
-fn awaits_first_response(assessment: &Assessment<'_>) -> bool {
-    assessment.cluster.has_clients && assessment.current.requests.counts.total() == 0
+/// Returns whether the sentences for the state would be out of date before they could be read.
+fn changes_too_fast_to_read(assessment: &Assessment<'_>) -> bool {
+    match assessment.state {
+        // These sentences count votes or updated nodes. The sentence about the followed election or
+        // update (see `topic`) is shown instead.
+        State::Starting | State::NoLeader | State::Spreading | State::Converged => true,
+        // The sentence would be "No request has finished yet."
+        State::Healthy => {
+            assessment.cluster.has_clients && assessment.current.requests.counts.total() == 0
+        }
+        _ => false,
+    }
+}
+
+/// Counts the nodes that have the newest update. Says nothing if the picture follows one update,
+/// which may be an older one.
+fn explain_spreading(summary: &RunSummary<'_>) -> [String; 2] {
+    let follows_update = topic::has_spread(summary).is_some();
+    if follows_update {
+        return NO_SENTENCES;
+    }
+    let cluster = &summary.assessment.cluster;
+    one_sentence(format!(
+        "The newest update is on {} of {} running nodes.",
+        cluster.informed, cluster.running
+    ))
 }
 
 /// Explains a safety violation.
@@ -127,26 +139,35 @@ fn explain_ongoing(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
     // These two oracles check that responses are complete, and not far slower than before the
     // fault.
     let is_degradation = properties::is(finding, &[&WHOLE, &SLOWDOWN_KIND]);
-    // For a stall, a metastable failure or a gray failure, give only the general meaning. Do the
-    // same if the finding is about another node than the one that the picture follows.
-    let omits_details = properties::is(
-        finding,
-        &[&consensus_progress::KIND, &metastable::KIND, &gray_failure::KIND],
-    ) || topic::is_about_other_member(summary, finding);
-    if omits_details && !is_degradation {
+    let description = if is_degradation {
+        describe_degradation(assessment, finding)
+    } else if gets_only_general_meaning(summary, finding) {
         return one_sentence(meaning(assessment, finding));
-    }
-
-    let mut description = match &assessment.levels {
-        Some(levels) if is_degradation && levels.is_degraded() => {
-            service_graph::worst_impact(levels)
-        }
-        _ => describe_finding(assessment, finding),
+    } else {
+        describe_finding(assessment, finding)
     };
+
     if finding.is_safety() {
-        description = with_time(summary, finding, &description);
+        [with_time(summary, finding, &description), meaning(assessment, finding)]
+    } else {
+        [description, meaning(assessment, finding)]
     }
-    [description, meaning(assessment, finding)]
+}
+
+/// Describes the worst impact on a service graph's clients, or else the finding itself.
+fn describe_degradation(assessment: &Assessment<'_>, finding: &Finding) -> String {
+    match &assessment.levels {
+        Some(levels) if levels.is_degraded() => service_graph::worst_impact(levels),
+        _ => describe_finding(assessment, finding),
+    }
+}
+
+/// Returns whether the headline leaves out a finding's details. It does for a stall, a metastable
+/// failure and a gray failure. It also does if, for example, the finding is about n2's health while
+/// the picture follows n3's.
+fn gets_only_general_meaning(summary: &RunSummary<'_>, finding: &Finding) -> bool {
+    properties::is(finding, &[&consensus_progress::KIND, &metastable::KIND, &gray_failure::KIND])
+        || topic::is_about_other_member(summary, finding)
 }
 
 /// Says what an oracle has found in this run.
@@ -164,10 +185,10 @@ fn meaning(assessment: &Assessment<'_>, finding: &Finding) -> String {
     custom_oracle.map_or("", |oracle| oracle.says).to_owned()
 }
 
-/// Adds the time of a violation to a sentence. Only the lab's own run (which has a `focus`) needs
-/// that, because its picture moves on to later events while the sentence stays.
+/// Adds the time of a violation to a sentence. The time is needed only if playback follows topics,
+/// because the picture then moves on to later events while the sentence stays.
 pub(super) fn with_time(summary: &RunSummary<'_>, finding: &Finding, sentence: &str) -> String {
-    if summary.focus.is_none() {
+    if !summary.follows_topics() {
         return sentence.to_owned();
     }
     format!("{} (at {}).", sentence.trim_end_matches('.'), summary.when(finding.at))
@@ -191,9 +212,11 @@ fn next_election_timeout(summary: &RunSummary<'_>) -> Option<String> {
 /// Says how the system has reacted to a fault that has not harmed clients.
 fn reaction(summary: &RunSummary<'_>) -> String {
     let assessment = &summary.assessment;
-    let Some(fault) = assessment.fault().filter(|fault| !fault.targets.is_empty()) else {
+    let Some(fault) = assessment.fault() else { return client_impact(assessment) };
+    let has_hit_no_node = fault.targets.is_empty();
+    if has_hit_no_node {
         return client_impact(assessment);
-    };
+    }
     // There is nothing to notice yet.
     if fault.activated.is_none() {
         return String::new();
@@ -211,8 +234,9 @@ fn reaction(summary: &RunSummary<'_>) -> String {
 
     // "No other node has noticed" does not suit a service graph, a fault that others know about, or
     // a fault that leaves no other node. Describe what clients see instead.
+    let is_service_graph = assessment.flow.is_some();
     let hits_every_node = fault.targets.len() == assessment.cluster.desired;
-    if assessment.flow.is_some() || is_known_to_others(assessment, fault) || hits_every_node {
+    if is_service_graph || is_known_to_others(assessment, fault) || hits_every_node {
         client_impact(assessment)
     } else if summary.scene().nodes.len() > 1 {
         "No other node has noticed.".to_owned()

@@ -12,6 +12,7 @@ pub(crate) mod legacy_headline_aliases;
 mod sentences;
 mod service_graph;
 pub(in crate::tui) mod topic;
+pub(super) mod verdict_words;
 pub(crate) mod violation_headlines;
 pub(super) mod walkthrough;
 
@@ -83,7 +84,7 @@ fn usual_word(summary: &RunSummary<'_>) -> StyledWord {
     let text = match assessment.state {
         // The fault is outside what the protocol promises to tolerate, so say only that this run
         // has come to no harm.
-        State::Tolerated if walkthrough::breaks_assumption(assessment) => {
+        State::Tolerated if verdict_words::breaks_assumption(assessment) => {
             return StyledWord { text: "UNHARMED", style: StyleRole::Active };
         }
         // The state is about the newest update, but the picture may follow an older one.

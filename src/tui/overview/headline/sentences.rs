@@ -32,8 +32,8 @@ pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {
     let has_restarted = matches!(spec, FaultSpec::CrashRecovery { .. })
         && assessed.activated.is_some()
         && assessed.targets.iter().all(|node| !assessment.cluster.crashed.contains(node));
-    // Only a one-time event can be dated with "ago". A kill is one, but its description is in the
-    // present tense: "… refuses connections".
+    // Only a one-time event can be dated with "ago". A kill is such an event, but "ago" does not
+    // suit its description, which is in the present tense: "… refuses connections".
     let is_past_event = assessed.status == FaultStatus::Active
         && fault_descriptions::is_sudden(spec)
         && !matches!(spec, FaultSpec::Kill { .. });
@@ -81,18 +81,12 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
     let counts = requests.counts;
     let slo = requests.slo.unwrap_or(Span::LONGEST);
 
+    if summary.is_playing
+        && let Some(sentence) = symptom_while_playing(symptom, slo)
+    {
+        return sentence;
+    }
     match symptom {
-        Symptom::NothingServed(_) if summary.is_playing => {
-            format!("Requests have gone unanswered for over {}.", format_exact(slo))
-        }
-        Symptom::NoWriteServed(_) if summary.is_playing => "Writes keep failing.".to_owned(),
-        Symptom::Backlog if summary.is_playing => {
-            "Messages are waiting in a long queue.".to_owned()
-        }
-        // Avoid "has been waiting", because the request may end while the sentence is being read.
-        Symptom::Overdue if summary.is_playing => {
-            format!("A client has had to wait for over {}.", format_exact(slo))
-        }
         Symptom::NothingServed(silence) => {
             format!("No request has succeeded for {}.", format_over_bound(silence, slo))
         }
@@ -118,6 +112,23 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
             format!("{subject} succeed again.")
         }
     }
+}
+
+/// Describes a symptom in words that stay true while they are read. Returns `None` if its usual
+/// sentence already does.
+fn symptom_while_playing(symptom: Symptom, slo: Span) -> Option<String> {
+    Some(match symptom {
+        Symptom::NothingServed(_) => {
+            format!("Requests have gone unanswered for over {}.", format_exact(slo))
+        }
+        Symptom::NoWriteServed(_) => "Writes keep failing.".to_owned(),
+        Symptom::Backlog => "Messages are waiting in a long queue.".to_owned(),
+        // Avoid "has been waiting", because the request may end while the sentence is being read.
+        Symptom::Overdue => {
+            format!("A client has had to wait for over {}.", format_exact(slo))
+        }
+        _ => return None,
+    })
 }
 
 /// Describes what clients see, for a run in which no failure is going on.

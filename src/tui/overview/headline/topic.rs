@@ -2,10 +2,8 @@
 //! election.
 //!
 //! At first the sentence only names the topic: "Following c1's write to k2." Then it gives each
-//! report of the topic's progress, called a `TurningPoint`: "c1's write to k2 succeeded."
-//!
-//! A `Shot` is the lab's plan for showing one topic, and holds its reports. A *walkthrough*, the
-//! numbered steps that follow a fault, takes the place of this sentence.
+//! `Report` of the topic's progress: "c1's write to k2 succeeded." The reports come from the
+//! `Shot`, which is the lab's plan for showing the topic.
 
 use super::Headline;
 use crate::english;
@@ -23,15 +21,20 @@ use crate::tui::widgets::theme::StyleRole;
 /// Maximum number of nodes that a sentence lists by name.
 const NAMES_MAX: usize = 4;
 
-/// Returns the sentence about the followed topic. There is none while a walkthrough is shown, or if
-/// the latest report is no longer true.
+/// Returns the sentence about the followed topic. There is none while the lab explains a fault
+/// step by step, or if the latest report is no longer true.
 pub(in crate::tui) fn sentence(summary: &RunSummary<'_>) -> Option<String> {
     if summary.narration.is_some_and(Narration::controls_picture) {
         return None;
     }
     let shot = summary.shot()?;
     let focus = summary.focus?;
-    if focus.is_withdrawn || (!summary.is_playing && is_deposed(summary)) {
+    if focus.is_withdrawn {
+        return None;
+    }
+    // A playing run keeps "n2 became leader" until it has been read, even if n2 no longer leads. A
+    // paused run shows only what is true now.
+    if !summary.is_playing && is_deposed(summary) {
         return None;
     }
 
@@ -150,11 +153,11 @@ pub(in crate::tui) fn is_deposed(summary: &RunSummary<'_>) -> bool {
     let Some(report) = summary.focus.and_then(Focus::report) else { return false };
     let leaders = &summary.assessment.cluster.leaders;
     let became_sole_leader =
-        matches!(report.turn, TurningPointKind::Leads(role, _) if role.is_alone());
+        matches!(report.turn, TurningPointKind::Leads(role, _) if role.is_leader_or_primary());
     became_sole_leader && !leaders.iter().any(|(leader, _)| report.nodes.contains(leader))
 }
 
-/// Returns whether a turning point is a success while the headline reports a failure. The success
+/// Returns whether a report is of a success while the headline reports a failure. The success
 /// would then seem to deny that failure.
 fn contradicts_headline(summary: &RunSummary<'_>, turn: TurningPointKind) -> bool {
     let is_success = matches!(
@@ -184,7 +187,7 @@ pub(super) fn has_spread(summary: &RunSummary<'_>) -> Option<bool> {
         // The diagram mutes the mark of a node that has an older value.
         let is_up_to_date = mark.is_some_and(|mark| mark.tone != Tone::Muted);
         // During a partition, a node may look up to date because it has a newer value of its own.
-        // That is no convergence, so it must also receive this update.
+        // So the node counts only if this very update reaches it.
         is_up_to_date && (!is_partitioned || receives_update(shot, node.address))
     }))
 }
@@ -193,8 +196,8 @@ fn receives_update(shot: &Shot, node: Address) -> bool {
     shot.followed.arrivals.binary_search_by_key(&node, |(receiver, _)| *receiver).is_ok()
 }
 
-/// Returns whether the playing picture follows the health of one node, while a finding that is no
-/// safety violation is about the health of another.
+/// Returns whether the playing picture follows the health of one node, while a finding is about the
+/// health of another. Always returns `false` for a safety violation.
 pub(super) fn is_about_other_member(summary: &RunSummary<'_>, finding: &Finding) -> bool {
     let Some(Topic::Member(followed)) = summary.topic else { return false };
     if !summary.is_playing || finding.is_safety() {

@@ -1,17 +1,15 @@
 //! Decides what each row of the lane chart shows.
 //!
-//! Each fault, and each kind of error or failure, has a *lane*: the periods, or *bars*, in which it
-//! occurred. If a group has more lanes than rows, some of them share a row. A row's thick bars are
-//! only those of what its label names.
-//!
-//! There are three groups: faults, errors and failures. A row has a label, bars and a note:
+//! The chart has three groups of rows: faults, errors and failures. A row has a label, a bar for
+//! each period in which its subject occurred, and a note:
 //!
 //! ```text
 //! F1 crash-stop, n1    ········━━━━━━━━     caused 2 timeouts
 //! ```
 //!
-//! `summary.since` is zero except when two runs are compared. The chart then leaves out what
-//! happened before that time.
+//! A `Lane` is one fault, or one kind of error or failure, with its bars. If a group has more lanes
+//! than rows, some of them share a row. When two runs are compared, the chart leaves out what
+//! happened before `summary.since`.
 
 use itertools::Itertools;
 
@@ -36,6 +34,7 @@ use crate::tui::widgets::event_glyphs::planned;
 pub(crate) struct Row {
     /// Alternative labels, longest first.
     pub labels: Vec<String>,
+    /// The periods of the lane that the label names. They are drawn thick.
     pub bars: Vec<Bar>,
     /// The periods from a fault's injection to its repair. It is latent wherever `bars` has a gap.
     pub latent_bars: Vec<Bar>,
@@ -79,7 +78,7 @@ pub(crate) fn read(summary: &RunSummary<'_>, height: usize) -> [Vec<Row>; 3] {
     let [fault_height, error_height, failure_height] =
         share_height([faults.len(), errors_wanted, failures.len()], height);
     if let Some(period) = period_before_failure(summary, &failures) {
-        keep_an_earlier_error(&mut errors, error_height, period);
+        keep_error_before_failure(&mut errors, error_height, period);
     }
 
     // A plain "None" would seem to deny a violation that the headline reports, so qualify it.
@@ -122,9 +121,10 @@ fn period_before_failure(summary: &RunSummary<'_>, failures: &[Row]) -> Option<B
     Some(Bar { start, end })
 }
 
-/// Makes sure that one of the first `height` errors, which get a label, is in the `period` from the
-/// current fault to its first failure. Otherwise that failure would seem to have come first.
-fn keep_an_earlier_error(errors: &mut [Row], height: usize, period: Bar) {
+/// Makes sure that an error in `period`, between the current fault and its first failure, gets one
+/// of the `height` rows. If the chart labelled only later errors, the failure would seem to have
+/// come before any error.
+fn keep_error_before_failure(errors: &mut [Row], height: usize, period: Bar) {
     let first_in_period =
         errors.iter().position(|row| row.bars.iter().any(|bar| bar.overlaps(period)));
     if let Some(index) = first_in_period
@@ -174,8 +174,8 @@ fn trim_lanes<T>(
     finding: impl Fn(&T) -> Option<&Finding>,
 ) -> Vec<Lane<T>> {
     for lane in &mut lanes {
-        // A safety violation never ends, so an old one would always reach past `since`. Drop its
-        // bar anyway. Bad reads are the exception, because their bar lasts only if new ones occur.
+        // The bar of a safety violation never ends, so keep it only if it begins at or after
+        // `since`. The bar of bad reads lasts only while new ones occur, so it is trimmed as usual.
         let is_permanent = finding(&lane.subject)
             .is_some_and(|finding| finding.is_safety() && !properties::is_bad_read(finding));
         lane.bars.retain(|bar| bar.start >= since || (bar.end > since && !is_permanent));
@@ -220,8 +220,7 @@ fn fault_rows(summary: &RunSummary<'_>, faults: &[&AssessedFault], height: usize
     if rows.len() <= height {
         return rows;
     }
-    let is_comparison = summary.since > Instant::ZERO;
-    if is_comparison {
+    if summary.skips_start_of_run() {
         // A comparison is about the newest fault, so put that first. It has no notes on what the
         // older faults caused, so they need no merged row.
         rows.reverse();
@@ -296,7 +295,7 @@ fn fault_labels(summary: &RunSummary<'_>, assessed: &AssessedFault) -> Vec<Strin
 fn error_rows(summary: &RunSummary<'_>) -> Vec<Row> {
     let assessment = &summary.assessment;
     let mut lanes = assessment.error_lanes();
-    if summary.since > Instant::ZERO {
+    if summary.skips_start_of_run() {
         // An unidentified error from before the compared fault lasts until that fault acts, a
         // moment after `since`. Drop such lanes, which trimming alone would keep.
         lanes.retain(|lane| !matches!(lane.subject.kind, ErrorKind::Unidentified));

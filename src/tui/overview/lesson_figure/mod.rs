@@ -10,9 +10,8 @@
 //! picture                   │ picture
 //! ```
 //!
-//! A title includes the *headline*, a word for the state of the run such as NO LEADER. The *lane
-//! chart* is the timeline of faults, errors and failures. `options.asks` is set while a question is
-//! open, and hides what would reveal its answer.
+//! A title includes the headline's word for the state of the run, such as NO LEADER. While the
+//! lesson asks a question, whatever would reveal the answer is hidden.
 
 mod measured_values;
 mod monitor_vs_clients;
@@ -51,8 +50,8 @@ const NETWORK_HEIGHT_MIN: u16 = 8;
 /// The height of the cluster diagram at which node boxes show every detail.
 const CLUSTER_HEIGHT_FULL: u16 = 13;
 const CLUSTER_HEIGHT_MAX: u16 = 25;
-/// The height of the lane chart, if the cluster can spare it. A higher one would repeat the latency
-/// chart.
+/// The height of the lane chart (the timeline of faults, errors and failures), if the cluster can
+/// spare it. A higher one would repeat the latency chart.
 const LANE_CHART_HEIGHT_MAX: u16 = 7;
 /// Minimum width at which the caption says from when the measurements count.
 const PERIOD_MIN_WIDTH: u16 = 70;
@@ -69,6 +68,17 @@ pub(crate) struct Panel<'a> {
     pub run: RunView<'a>,
     /// The measurements above the picture, such as a count of failed requests.
     pub readings: Vec<MetricReading>,
+}
+
+impl Panel<'_> {
+    /// Returns whether the panel has measurements of a run that is still healthy after a fault.
+    fn is_healthy_despite_fault(&self) -> bool {
+        let RunView { session, scene, .. } = self.run;
+        if self.readings.is_empty() || session.faults().is_empty() {
+            return false;
+        }
+        Assessment::with_scene(session, scene).state == State::Healthy
+    }
 }
 
 pub(crate) struct Figure<'a> {
@@ -131,14 +141,17 @@ impl Figure<'_> {
     /// Returns the minimum height at which a panel's picture is legible.
     fn min_picture_height(&self, run: &RunView<'_>) -> u16 {
         let cluster_height = cluster::min_height(run.scene.nodes.len());
+        if self.is_observers_view() {
+            return cluster_height + 1;
+        }
         match self.picture {
-            _ if self.observers.is_some() => cluster_height + 1,
             Picture::Latency => LATENCY_HEIGHT_MIN,
             Picture::Load => LOAD_HEIGHT_MIN,
             Picture::Alarms => monitor_vs_clients::HEIGHT,
             Picture::Symptoms => monitor_vs_clients::HEIGHT + LATENCY_HEIGHT_MIN,
             Picture::Messages => SEQUENCE_HEIGHT_MIN,
             Picture::Protocol => cluster::min_diagram_height(run.scene.nodes.len()),
+            // The other pictures show the nodes, as a service graph or as a cluster.
             _ if super::is_service_graph(run) => SERVICE_GRAPH_HEIGHT_MIN,
             Picture::Network => cluster_height.max(NETWORK_HEIGHT_MIN),
             _ => cluster_height,
@@ -177,18 +190,24 @@ impl Figure<'_> {
         if all_fit { Digits::Block } else { Digits::Plain }
     }
 
+    /// Returns whether the figure shows only what some nodes, clients or monitors can observe.
+    const fn is_observers_view(&self) -> bool {
+        self.observers.is_some()
+    }
+
     fn has_lane_chart(&self) -> bool {
-        self.picture == Picture::Chain && !self.hides_chain && self.observers.is_none()
+        self.picture == Picture::Chain && !self.hides_chain && !self.is_observers_view()
     }
 
     fn has_title(&self, options: &ViewOptions<'_>) -> bool {
-        self.panels.len() > 1 || self.observers.is_some() || self.has_headline(options)
+        self.panels.len() > 1 || self.is_observers_view() || self.has_headline(options)
     }
 
     fn has_headline(&self, options: &ViewOptions<'_>) -> bool {
-        !options.asks
-            && self.observers.is_none()
-            && !matches!(self.picture, Picture::Symptoms | Picture::Protocol)
+        let is_hidden = options.is_question_open()
+            || self.is_observers_view()
+            || matches!(self.picture, Picture::Symptoms | Picture::Protocol);
+        !is_hidden
     }
 
     /// Draws the figure's top row: a horizontal line labelled with the protocol and the simulated
@@ -226,7 +245,7 @@ impl Figure<'_> {
     fn shows_logs(&self, panel: &Panel<'_>) -> bool {
         let RunView { session, scene, .. } = panel.run;
         let has_node_boxes =
-            matches!(self.picture, Picture::Cluster | Picture::Chain) && self.observers.is_none();
+            matches!(self.picture, Picture::Cluster | Picture::Chain) && !self.is_observers_view();
         // If the protocol has a diagram of its own, the boxes do not show logs. A square then means
         // a vote, so the legend would be wrong.
         has_node_boxes
@@ -246,7 +265,7 @@ impl Figure<'_> {
         buf: &mut Buffer,
     ) {
         let mut canvas = Canvas { buf, theme: options.theme, area };
-        let is_alone = self.panels.len() == 1 && self.observers.is_none();
+        let is_alone = self.panels.len() == 1 && !self.is_observers_view();
         let mut word_x = area.x;
         if !is_alone {
             word_x = canvas.put(area.x, area.y, panel.name, StyleRole::Title) + 2;
@@ -269,12 +288,7 @@ impl Figure<'_> {
     /// the headline "HEALTHY". The headlines are then hidden, because "HEALTHY" would contradict a
     /// lesson text that describes the fault.
     fn is_before_any_failure(&self) -> bool {
-        self.panels.len() > 1
-            && self.panels.iter().all(|Panel { run, readings, .. }| {
-                !readings.is_empty()
-                    && !run.session.faults().is_empty()
-                    && Assessment::with_scene(run.session, run.scene).state == State::Healthy
-            })
+        self.panels.len() > 1 && self.panels.iter().all(Panel::is_healthy_despite_fault)
     }
 
     /// Returns the ways to show the headline's two sentences in one row, best first.
@@ -380,7 +394,7 @@ impl Figure<'_> {
         if do_nodes_fit || super::is_service_graph(run) {
             // An open question hides the protocol's diagram, unless that diagram is the step's
             // picture.
-            let hides_answer = options.asks && self.picture != Picture::Protocol;
+            let hides_answer = options.is_question_open() && self.picture != Picture::Protocol;
             let options = ViewOptions { asks: hides_answer, ..options.clone() };
             draw_topology(summary, &options, self.target, nodes_area, buf, hits);
         }

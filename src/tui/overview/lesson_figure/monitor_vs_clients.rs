@@ -25,6 +25,8 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Height in rows: two timelines, each with a label above it.
 pub(super) const HEIGHT: u16 = 4;
+/// The most nodes that the monitors' label lists by name.
+const NAMES_MAX: usize = 3;
 
 /// Draws the monitor and client timelines. They start at column `indent`, so that they line up with
 /// a latency chart below them.
@@ -120,7 +122,7 @@ fn monitor_labels(run: &RunView<'_>, alarmed_nodes: &[Address]) -> Vec<String> {
     } else if alarmed_nodes.is_empty() {
         vec!["MONITOR: no alarm, all checks pass".to_owned(), "MONITOR: no alarm".to_owned()]
     } else {
-        let nodes = names(alarmed_nodes, 3);
+        let nodes = names(alarmed_nodes, NAMES_MAX);
         vec![format!("MONITOR: █ alarm for {nodes}"), "MONITOR: █ alarm".to_owned()]
     }
 }

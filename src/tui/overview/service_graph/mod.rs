@@ -76,7 +76,7 @@ pub(super) fn draw(
     let mut view = if let Some(whole) = PlacedSubgraph::whole(&state, rows.remaining) {
         whole
     } else {
-        let run = summary.moment;
+        let run = summary.view();
         let instance = focused_instance(run.session, run.faults, options.target, target);
         let Some(focus) = flow.part(instance.unwrap_or(Address::Node(1))) else { return };
         let caption_row = rows.top(u16::from(rows.remaining.height > 1));

@@ -261,7 +261,7 @@ pub(super) struct GraphState {
 impl GraphState {
     pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
         let count = flow.layout.parts.len();
-        let services = (0..count).map(|index| Service::read(summary.moment, flow, index)).collect();
+        let services = (0..count).map(|index| Service::read(summary.view(), flow, index)).collect();
         let mut state = GraphState { services, edges: Vec::new() };
 
         for (caller, service) in flow.layout.parts.iter().enumerate() {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use super::request_history;
 use crate::faults::FaultSpec;
 use crate::lab::{Fault, Session};
 use crate::sim::{Address, EventId, EventKind, Op, ProtocolEvent, Record};
@@ -25,9 +26,17 @@ pub struct Equivocation {
 #[derive(Clone, Copy)]
 struct Receipt<'a> {
     sequence_number: u64,
-    /// A number that differs between different values.
-    fingerprint: u64,
-    record: &'a Record,
+    value: Value<'a>,
+}
+
+/// What identifies a received value.
+#[derive(Clone, Copy)]
+enum Value<'a> {
+    /// The node appended an entry to its log. `request_key` is the `CallId::key` of the client
+    /// request in that entry.
+    Appended { request_key: u64 },
+    /// The node was sent a proposal, as in PBFT. `digest` is a hash of what is proposed.
+    Proposed { digest: u64, delivery: &'a Record },
 }
 
 /// Each correct node's first receipt for one log entry.
@@ -70,7 +79,7 @@ impl Equivocation {
 
 /// Returns whether a node has another value than that of `newest`, and all the values have names.
 fn is_showable_conflict(session: &Session, receipts: &Receipts<'_>, newest: Receipt<'_>) -> bool {
-    receipts.values().any(|receipt| receipt.fingerprint != newest.fingerprint)
+    receipts.values().any(|receipt| receipt.fingerprint() != newest.fingerprint())
         && receipts.values().all(|receipt| receipt.value_name(session).is_some())
 }
 
@@ -79,34 +88,49 @@ impl<'a> Receipt<'a> {
     fn of(session: &Session, record: &'a Record) -> Option<Receipt<'a>> {
         match &record.what {
             EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => {
-                Some(Receipt { sequence_number: *slot, fingerprint: entry.value, record })
+                let value = Value::Appended { request_key: entry.value };
+                Some(Receipt { sequence_number: *slot, value })
             }
             EventKind::Delivered { detail, .. } => {
                 let proposal = (session.facts().proposal)(detail)?;
-                let sequence_number = proposal.sequence;
-                Some(Receipt { sequence_number, fingerprint: proposal.digest, record })
+                let value = Value::Proposed { digest: proposal.digest, delivery: record };
+                Some(Receipt { sequence_number: proposal.sequence, value })
             }
             _ => None,
         }
     }
 
+    /// Returns a number that differs between different values.
+    const fn fingerprint(self) -> u64 {
+        match self.value {
+            Value::Appended { request_key } => request_key,
+            Value::Proposed { digest, .. } => digest,
+        }
+    }
+
     /// Names the value, as the rest of the screen does.
     fn value_name(self, session: &Session) -> Option<String> {
-        if let EventKind::Delivered { .. } = self.record.what {
-            // A delivery's first cause is the record of its sending, which names the value.
-            let sent = self.record.because.first()?.id();
-            return session.carried_name(sent);
+        match self.value {
+            Value::Appended { request_key } => written_value_name(session, request_key),
+            Value::Proposed { delivery, .. } => {
+                // A delivery's first cause is the record of its sending, which names the value.
+                let sent = delivery.because.first()?.id();
+                session.carried_name(sent)
+            }
         }
+    }
+}
 
-        // A log entry's fingerprint identifies its request: the client in the upper half, and the
-        // serial number in the lower half.
-        let client = Address::Client((self.fingerprint >> 32) as u16);
-        let request_id = (client, self.fingerprint as u32);
-        let history = session.panel().truth().history();
-        let mut requests = history.open().chain(history.recent().rev());
-        match requests.find(|request| request.call == request_id)?.op {
-            Op::Write { value, .. } => Some(session.names().value(value)),
-            Op::Read { .. } => None,
-        }
+/// Names the value that a client request writes. Returns `None` for a read or an unknown request.
+fn written_value_name(session: &Session, request_key: u64) -> Option<String> {
+    // `CallId::key` packs the client into the upper 32 bits, and the serial number into the lower.
+    let client = Address::Client((request_key >> 32) as u16);
+    let serial = request_key as u32;
+
+    let history = request_history(session);
+    let mut requests = history.open().chain(history.recent().rev());
+    match requests.find(|request| request.call == (client, serial))?.op {
+        Op::Write { value, .. } => Some(session.names().value(value)),
+        Op::Read { .. } => None,
     }
 }

@@ -1,13 +1,8 @@
-//! The overview's input for one frame: the run's assessment, and details for the pictures.
+//! The overview's input for one frame.
 //!
-//! The *assessment* is the lab's judgement of the run: its state, faults, errors and failures.
-//! `RunSummary::read` computes it and the public fields from the run alone. The lab then fills in
-//! the fields that depend on what the user is doing. Those use these terms:
-//!
-//! - A *topic* is the one request, election or the like that the picture follows.
-//! - A *shot* is the plan for showing a topic.
-//! - A *walkthrough* presents the effects of a fault as numbered steps, and then a verdict.
-//! - A *finding* is an oracle's report that a property was violated.
+//! `RunSummary::read` fills in what follows from the run alone, above all the `Assessment`: the
+//! lab's judgement of the run's state, faults, errors and failures. The lab then fills in the
+//! fields that depend on what the user is doing, such as the request that the picture follows.
 
 mod equivocation;
 pub mod quorum_counts;
@@ -31,7 +26,7 @@ use crate::lab::{Fault, FaultStatus, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::Citation;
-use crate::oracles::Finding;
+use crate::oracles::{Finding, History};
 use crate::sim::{
     Address, FaultId, Instant, NodeSnapshot, ProcessState, Role, Span, WorldSnapshot,
 };
@@ -77,11 +72,14 @@ pub struct RunSummary<'a> {
     pub(crate) selected_faults: Vec<FaultId>,
     /// The real times at which recent simulated times were on the screen, if this run is playing.
     pub(crate) playback: Option<&'a Playback>,
-    /// The shot that the lab is showing, if this is the lab's own run.
+    /// The lab's progress in showing one request, election or the like. Only the lab's own run has
+    /// this.
     pub(crate) focus: Option<&'a Focus>,
-    /// The walkthrough of the latest fault or repair, and its progress.
+    /// The *walkthrough* of the latest fault or repair: its effects as numbered steps, and then a
+    /// verdict.
     pub(crate) narration: Option<&'a Narration>,
-    /// The finding that the headline and the lab's explanation are both about.
+    /// The violation or other oracle report that the headline and the lab's explanation are both
+    /// about.
     pub(crate) subject: Subject,
     /// The evidence that a walkthrough's steps so far cite. That of the current step is last.
     pub(crate) citations: Vec<Citation>,
@@ -100,7 +98,7 @@ pub struct RunSummary<'a> {
     pub(crate) tried_classes: &'a [&'static str],
     /// In the picture of an earlier step, the request to show, as (client, serial number).
     pub(crate) request: Option<(Address, u32)>,
-    /// The topic to which the arrows are limited.
+    /// The request, election or the like to which the arrows are limited.
     pub(crate) topic: Option<Topic>,
     /// Whether the run is playing, so that the headline leaves out numbers that keep changing.
     pub(crate) is_playing: bool,
@@ -219,6 +217,17 @@ impl<'a> RunSummary<'a> {
         self.flow.is_some()
     }
 
+    /// Returns whether playback shows one topic at a time, such as a request or an election. Only
+    /// the lab's own run does.
+    pub(super) const fn follows_topics(&self) -> bool {
+        self.focus.is_some()
+    }
+
+    /// Returns whether the start of the run is left out, as it is in a comparison.
+    pub(super) fn skips_start_of_run(&self) -> bool {
+        self.since > Instant::ZERO
+    }
+
     /// Returns the first target of the shown fault.
     pub(super) fn faulty_node(&self) -> Option<Address> {
         let fault = self.assessment.fault()?.fault.id;
@@ -253,10 +262,15 @@ impl<'a> RunSummary<'a> {
     /// Returns the leader of the highest epoch. Returns `None` if there is no leader, or if two
     /// nodes claim that epoch in a protocol that allows only one leader.
     pub fn rightful(&self) -> Option<&'a NodeSnapshot> {
+        self.current_leader()
+    }
+
+    /// The same as `rightful`, which is the released name.
+    pub(super) fn current_leader(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let first = *leaders.first()?;
         let has_rival = leaders.get(1).is_some_and(|next| next.glance.epoch >= first.glance.epoch);
-        let must_be_sole_leader = first.glance.role.is_alone();
+        let must_be_sole_leader = first.glance.role.is_leader_or_primary();
         if has_rival && must_be_sole_leader { None } else { Some(first) }
     }
 
@@ -295,7 +309,7 @@ impl<'a> RunSummary<'a> {
     /// Returns whether the logs have diverged: two nodes hold different entries at the same log
     /// index.
     pub fn is_forked(&self) -> bool {
-        self.view().standing.iter().any(|finding| properties::is_divergence(finding))
+        self.view().active_findings().iter().any(|finding| properties::is_divergence(finding))
     }
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
@@ -364,9 +378,14 @@ impl Calls {
     }
 }
 
+/// Returns the clients' open and recent requests, as the oracles have recorded them.
+pub(super) fn request_history(session: &Session) -> &History {
+    session.panel().truth().history()
+}
+
 fn highest_latency_since(session: &Session, since: Instant) -> Span {
     let mut highest = Span::ZERO;
-    for request in session.panel().truth().history().recent().rev() {
+    for request in request_history(session).recent().rev() {
         let Some((returned_at, ..)) = request.returned else { continue };
         if returned_at < since {
             break;

@@ -78,7 +78,7 @@ pub fn copies(summary: &RunSummary<'_>) -> Option<Copies> {
         return None;
     }
     let leader = *summary.leaders().first()?;
-    let is_sole_leader = leader.glance.role.is_alone();
+    let is_sole_leader = leader.glance.role.is_leader_or_primary();
     let log_length = leader.glance.length;
     if !is_sole_leader || log_length == 0 {
         return None;

@@ -139,7 +139,7 @@ pub(super) fn local_event_caption(record: &Record, window: &TraceWindow<'_>) -> 
         EventKind::Client(ClientReport::GaveUp { .. }) => StyleRole::Failure,
         EventKind::Noted(event) => match event {
             // The node became the leader or the primary.
-            ProtocolEvent::Role { role, .. } if role.is_alone() => StyleRole::Leader,
+            ProtocolEvent::Role { role, .. } if role.is_leader_or_primary() => StyleRole::Leader,
             ProtocolEvent::Role { role: Role::Candidate, .. } => StyleRole::Text,
             ProtocolEvent::Decided { .. } => StyleRole::Leader,
             // A full queue, an exhausted connection pool, or a degraded node.

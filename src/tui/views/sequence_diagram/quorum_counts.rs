@@ -83,8 +83,18 @@ pub(super) fn attach_counts(diagram_rows: &mut [DiagramRow<'_>], window: &TraceW
         }
         let Some(tally) = message.tally else { continue };
         let Some(quorum) = &window.quorum else { continue };
+        // A late message has a second row where it arrives. A request or a broadcast vote is
+        // counted only in its first row, where it is sent.
+        let is_second_row = message.part == Part::Arrival;
+        if is_second_row && !matches!(tally, Tally::Reply { .. }) {
+            continue;
+        }
         match tally {
-            Tally::Reply { .. } if delivery.is_some() => {
+            Tally::Reply { .. } => {
+                // A reply counts only in the row that shows its delivery.
+                if delivery.is_none() {
+                    continue;
+                }
                 if let Some(round) = counter.round_of_reply(message) {
                     message.count = Some(round.count_reply(message.from, reaction));
                 } else if message.purpose == Purpose::Acknowledgement {
@@ -93,8 +103,6 @@ pub(super) fn attach_counts(diagram_rows: &mut [DiagramRow<'_>], window: &TraceW
                     row.priority = Priority::Minor;
                 }
             }
-            // A late request or broadcast vote was counted where it was sent.
-            _ if message.part == Part::Arrival => {}
             Tally::Broadcast { counts_proposer, .. } => {
                 message.count = Some(counter.count_broadcast(message, counts_proposer, quorum));
             }
@@ -105,8 +113,8 @@ pub(super) fn attach_counts(diagram_rows: &mut [DiagramRow<'_>], window: &TraceW
             Tally::VoteRequest | Tally::AckRequest => {
                 message.count = Some(counter.start_round(message, Round::unanimous(message)));
             }
-            // The row shows no delivery of this reply, or this update stored nothing new.
-            Tally::Reply { .. } | Tally::Spread => {}
+            // The update stored nothing new.
+            Tally::Spread => {}
         }
     }
 }

@@ -71,9 +71,11 @@ pub(super) fn message_priority(message: &Message<'_>) -> Priority {
     if is_redirect || [&PING, &PONG, &REPORT, &JUDGEMENT].contains(&kind) {
         return Priority::Minor;
     }
+    let is_client_request = *kind == CALL;
+    if is_client_request && message.is_lost() {
+        return Priority::Warning;
+    }
     match message.purpose {
-        // A client's request (`CALL`) that is lost is a sign of a problem, whatever its purpose.
-        _ if *kind == CALL && message.is_lost() => Priority::Warning,
         Purpose::Background => Priority::Minor,
         Purpose::Heartbeat | Purpose::Ping | Purpose::Upkeep => Priority::Routine,
         Purpose::Work | Purpose::Acknowledgement => Priority::Normal,
@@ -191,8 +193,7 @@ fn protocol_event_priority(
 fn role_change_priority(role: Role, record: &Record, history: &StateHistory) -> Priority {
     let was_leader =
         record.who.is_some_and(|node| history.before(node, record.id).leader_since.is_some());
-    // `is_alone` holds for the roles that only one node should have: leader and primary.
-    let is_leader = role.is_alone();
+    let is_leader = role.is_leader_or_primary();
     if is_leader == was_leader {
         Priority::Minor
     } else if is_leader && record.at == Instant::ZERO {

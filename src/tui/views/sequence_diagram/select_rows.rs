@@ -37,6 +37,8 @@ const SKIPPED_GROUPS_MAX: usize = 3;
 /// Number of screen lines reserved for the newest activity, so that older high-priority rows cannot
 /// fill the diagram.
 const NEWEST_LINES: usize = 6;
+/// A position in the trace at which the lifelines are in their latest state.
+const AFTER_ALL_RECORDS: EventId = EventId(u32::MAX);
 
 /// One screen line of the diagram.
 #[derive(Clone, Debug)]
@@ -396,8 +398,7 @@ fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
     let duration = now.since(diagram_rows[last].at);
     if duration >= IDLE_GAP_MIN {
         let hidden = Hidden::Rows(last + 1..diagram_rows.len());
-        // The highest id makes the fold show the lifelines in their latest state.
-        lines.push(Line::Fold(Fold { after: EventId(u32::MAX), duration, hidden }));
+        lines.push(Line::Fold(Fold { after: AFTER_ALL_RECORDS, duration, hidden }));
     }
     lines
 }

@@ -85,7 +85,7 @@ fn node_lifeline(window: &TraceWindow<'_>, history: &StateHistory, node: Address
             // The history says only that the node led. Call it "primary" or "leader" after its
             // current role if it still leads (`is_alone`), and "leader" otherwise.
             let leader_role = match current_status {
-                Some(status) if status.role.is_alone() => status.role,
+                Some(status) if status.role.is_leader_or_primary() => status.role,
                 _ => Role::Leader,
             };
             window.terminology.role(leader_role)
@@ -169,7 +169,7 @@ const fn mark(record: &Record) -> Shape {
     match &record.what {
         EventKind::Life(state) => message_chart::local_event_shape(EntryKind::ProcessState(*state)),
         EventKind::Fired { .. } => message_chart::local_event_shape(EntryKind::Timeout),
-        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
             message_chart::local_event_shape(EntryKind::Elected)
         }
         EventKind::Noted(ProtocolEvent::Decided { .. }) => {

@@ -54,7 +54,7 @@ pub(super) fn reference_length(nodes: &[NodeSnapshot], leader: Option<&NodeSnaps
 
 /// Returns whether a node has a role that only one node may have at a time.
 const fn claims_sole_leadership(node: &NodeSnapshot) -> bool {
-    node.glance.role.is_alone()
+    node.glance.role.is_leader_or_primary()
 }
 
 impl NodeCards<'_> {

@@ -8,15 +8,11 @@
 //! ```
 //!
 //! The border is thick if the node acts as leader, and dashed if it is not running. If the protocol
-//! has a diagram, the card shows that diagram's *facts* about the node, such as `executed 37`, in
+//! has a diagram, the card shows that diagram's facts about the node, such as `executed 37`, in
 //! place of the log.
 //!
-//! Throughout, `room` is the number of columns for a line, and *wordings* are alternative texts
+//! Throughout, `room` is the number of columns for a line, and `wordings` are alternative texts
 //! from longest to shortest.
-//!
-//! `NodeCards::card` makes a card for the *ring*, the usual arrangement of the nodes. `row` makes a
-//! one-row form for a plain list, and `label` and `role_word` start a row of the diagram's table.
-//! *Extra load* is a fault that adds requests, and does not damage a node.
 
 mod log;
 mod notes;
@@ -70,11 +66,32 @@ pub(super) struct NodeCards<'a> {
     diagram: Option<&'a Diagram>,
 }
 
+/// A running node's claim to leadership.
+enum Claim {
+    None,
+    Candidate,
+    Leader,
+    /// Another node leads in a higher term.
+    Stale,
+    /// Two nodes claim the highest term, so the cluster has no single leader.
+    Contested,
+}
+
 /// How a node's role is shown.
 struct RoleLabel {
     border: BorderStyle,
     style: StyleRole,
     wordings: Vec<String>,
+}
+
+/// The fault that a card names in its bottom border.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NamedFault {
+    None,
+    /// A fault of the node itself.
+    Own,
+    /// A fault that adds client requests, and damages no node.
+    ExtraLoad,
 }
 
 /// How a node's fault is named.
@@ -92,9 +109,9 @@ impl<'a> NodeCards<'a> {
         options: &ViewOptions<'_>,
         target: Option<Address>,
     ) -> NodeCards<'a> {
-        let run = summary.moment;
-        let leader = summary.rightful();
-        let is_question_open = options.asks;
+        let run = summary.view();
+        let leader = summary.current_leader();
+        let is_question_open = options.is_question_open();
         NodeCards {
             summary,
             run,
@@ -106,20 +123,17 @@ impl<'a> NodeCards<'a> {
         }
     }
 
-    /// Returns a node's card. A *low* ring of cards has few rows, and leaves out details.
+    /// Returns a node's card for the ring of nodes. `is_ring_low` means that the ring has few rows,
+    /// so that details are left out.
     pub fn card(&self, node: &NodeSnapshot, size: Size, is_ring_low: bool) -> Card {
         let room = Card::room(size.width);
         let rows = usize::from(size.height - BORDER_ROWS);
         let mut card = self.empty_card(node, size);
 
-        // Extra load comes from the clients, so the border of their card names that fault. In a low
-        // ring their card has no border, so the leader's card names the fault instead.
-        let has_load = self.fault(node).is_some_and(is_extra_load);
-        let names_load = has_load && is_ring_low && self.is_leader(node);
-        let fault = if has_load && !names_load {
-            FaultLabel::default()
-        } else {
-            self.fault_label(node, room)
+        let named_fault = self.named_fault(node, is_ring_low);
+        let fault = match named_fault {
+            NamedFault::None => FaultLabel::default(),
+            NamedFault::Own | NamedFault::ExtraLoad => self.fault_label(node, room),
         };
         card.fault = fault.wordings;
 
@@ -139,15 +153,7 @@ impl<'a> NodeCards<'a> {
             notes.extend(fault.variant_line);
         }
         card.lines = self.state_beside_notes(node, room, rows, notes.len());
-        // Lines that do not fit are cut from the end. Notes normally follow the state, but on a
-        // card with at most one row they come first, because they matter more.
-        let notes_at = match rows {
-            0 | 1 => 0,
-            // The fault's name takes the bottom border, so the first note, usually the queue, must
-            // get a row inside the card.
-            _ if names_load => card.lines.len().min(rows - 1),
-            _ => card.lines.len(),
-        };
+        let notes_at = first_note_position(card.lines.len(), rows, named_fault);
         card.lines.splice(notes_at..notes_at, notes);
 
         // Evidence for a violation, such as `returned 3`, replaces the last lines if need be.
@@ -164,6 +170,16 @@ impl<'a> NodeCards<'a> {
             card.zone.clear();
         }
         card
+    }
+
+    fn named_fault(&self, node: &NodeSnapshot, is_ring_low: bool) -> NamedFault {
+        let Some(spec) = self.fault(node) else { return NamedFault::None };
+        if !is_extra_load(spec) {
+            return NamedFault::Own;
+        }
+        // Extra load comes from the clients, so the border of their card names that fault. In a low
+        // ring their card has no border, so the leader's card names the fault instead.
+        if is_ring_low && self.is_leader(node) { NamedFault::ExtraLoad } else { NamedFault::None }
     }
 
     /// Returns a card for a list, which shows as many of its lines as fit in one row.
@@ -261,24 +277,32 @@ impl<'a> NodeCards<'a> {
         let role = self.shown_role(node);
         let name = self.run.words().role(role);
         let mut wordings = vec![name.to_owned(), abbreviate(role, name).to_owned()];
-        // Some protocols allow several nodes in a leading role at once, and then none of them is
-        // stale.
-        let is_unique_role = role.is_alone();
-        let style = match role {
-            Role::Candidate | Role::PreCandidate => StyleRole::Title,
-            _ if !role.leads() => StyleRole::Muted,
-            _ if self.is_leader(node) || !is_unique_role => StyleRole::Leader,
-            // Another node claims this role too. If both have the same term, `self.leader` is
-            // `None`, and neither is called stale.
-            _ => {
-                if self.leader.is_some() {
-                    wordings.insert(0, format!("stale {name}"));
-                }
+        let style = match self.claim(node, role) {
+            Claim::None => StyleRole::Muted,
+            Claim::Candidate => StyleRole::Title,
+            Claim::Leader => StyleRole::Leader,
+            Claim::Contested => StyleRole::Error,
+            Claim::Stale => {
+                wordings.insert(0, format!("stale {name}"));
                 StyleRole::Error
             }
         };
         let border = if role.leads() { BorderStyle::Thick } else { BorderStyle::Round };
         RoleLabel { border, style, wordings }
+    }
+
+    fn claim(&self, node: &NodeSnapshot, role: Role) -> Claim {
+        if matches!(role, Role::Candidate | Role::PreCandidate) {
+            return Claim::Candidate;
+        }
+        if !role.leads() {
+            return Claim::None;
+        }
+        // Several nodes may have the other leading roles at once, so none of those is stale.
+        if self.is_leader(node) || !role.is_leader_or_primary() {
+            return Claim::Leader;
+        }
+        if self.leader.is_some() { Claim::Stale } else { Claim::Contested }
     }
 
     /// Returns a node's role. If nodes take turns to propose, it is the role in the latest turn,
@@ -343,6 +367,21 @@ impl<'a> NodeCards<'a> {
             vec![full_name, class_and_variant, class.to_owned(), short_variant.to_owned()];
         FaultLabel { wordings, variant_line }
     }
+}
+
+/// Returns the index at which the notes go among a card's `state_lines` other lines. Notes normally
+/// come last, but lines beyond the card's `rows` are cut from the end.
+fn first_note_position(state_lines: usize, rows: usize, named_fault: NamedFault) -> usize {
+    // With at most one row, a note matters more than the state.
+    if rows <= 1 {
+        return 0;
+    }
+    // The fault's name takes the bottom border, so the first note, usually the queue, must get a
+    // row inside the card.
+    if named_fault == NamedFault::ExtraLoad {
+        return state_lines.min(rows - 1);
+    }
+    state_lines
 }
 
 fn is_extra_load(spec: &FaultSpec) -> bool {

@@ -108,8 +108,7 @@ impl NodeCards<'_> {
         if node.life != ProcessState::Up || self.has_facts() {
             return None;
         }
-        let active_findings = self.run.standing;
-        let is_in_doubt = active_findings.iter().any(|finding| {
+        let is_in_doubt = self.run.active_findings().iter().any(|finding| {
             finding.property == "in doubt" && finding.subject == Subject::Node(node.address)
         });
         if is_in_doubt { first_fitting(&["in doubt"], room, StyleRole::Error) } else { None }

@@ -1,12 +1,8 @@
-//! The lines that a node's card always has: its log and its main timer, or else the *facts* that
-//! the protocol's diagram gives about it, such as `executed 37`.
+//! The lines that a node's box (`Card`) always has: its log and its main timer, or else the facts
+//! that the protocol's diagram gives about it, such as `executed 37`.
 //!
-//! A candidate shows its votes in place of a timer.
-//!
-//! A *card* is a node's box in the picture of a cluster, and `room` is the number of columns for a
-//! line. `state` returns the lines for a given number of rows. `state_beside_notes` also allows for
-//! the *notes*, the lines about anything unusual. The *awaited* timeout is the one that playback is
-//! waiting to show next, such as the election timeout after the leader has crashed.
+//! A candidate shows its votes in place of a timer. Throughout, `room` is the number of columns for
+//! a line.
 
 use unicode_width::UnicodeWidthStr;
 
@@ -38,8 +34,9 @@ impl NodeCards<'_> {
         nodes.map(|node| diagram.facts(node.address).len() as u16).max().unwrap_or(0).max(1)
     }
 
-    /// Returns the state for a card that has `rows` rows inside its border, and `note_count` other
-    /// lines. Facts give up their rows to those lines, but a log and a timer do not.
+    /// Returns the state for a card that has `rows` rows inside its border, and `note_count`
+    /// notes about anything unusual. Facts give up their rows to notes, but a log and a timer do
+    /// not.
     pub(super) fn state_beside_notes(
         &self,
         node: &NodeSnapshot,
@@ -64,8 +61,8 @@ impl NodeCards<'_> {
         }
     }
 
-    /// Returns the diagram's facts about a node, below its votes or its awaited timeout, if it has
-    /// either.
+    /// Returns the diagram's facts about a node, below its votes or the timeout that playback is
+    /// waiting for, if it has either.
     fn facts(
         &self,
         diagram: &Diagram,
@@ -142,8 +139,9 @@ impl NodeCards<'_> {
     /// Returns a bar for a node's main timer, which drains as the timer nears expiry.
     fn timer_bar(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let awaited = self.summary.waiting_timer(node.address);
-        // Without an awaited timer, choose by `TimerKind`. The timers are listed in order of
-        // expiry, so of two of one kind the earlier is chosen.
+        // Prefer the timer that playback is waiting for, such as the election timeout after the
+        // leader has crashed. Otherwise choose by `TimerKind`, and of two of one kind the one that
+        // expires first.
         let timer = awaited.or_else(|| {
             self.run.session.timers(node.address).into_iter().min_by_key(TimerKind::of)
         })?;

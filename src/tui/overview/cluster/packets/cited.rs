@@ -1,9 +1,7 @@
-//! The message that the headline *cites* as evidence for a violation, such as the response to a
-//! stale read. It stays in the picture as an arrow for as long as the headline does.
+//! The message that is cited as evidence for a violation, such as the response to a stale read. It
+//! stays in the picture as an arrow for as long as the overview describes that violation.
 //!
-//! The *headline* is the overview's short summary of the run. A `Packet` is a message as it is
-//! drawn, between two *cards*, the boxes of nodes or clients. `traffic` serves a paused picture,
-//! and `add_to` a moving one, which follows one *topic*, such as a write or an election.
+//! `traffic` is for a paused picture, and `add_to` for a moving one.
 
 use super::look::{Impairment, Message, Visible};
 use super::{CardOf, Frame, Traffic};
@@ -24,8 +22,8 @@ pub(super) fn traffic(frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Traffic>
     Some(Traffic { packets: vec![packet], sentence: Some(sentence), ..Traffic::default() })
 }
 
-/// Adds the cited message to those in motion, in place of any others between the same two cards.
-/// Does nothing once the lab has gone on to another topic.
+/// Adds the cited message to those in motion, in place of any others between the same two boxes.
+/// Does nothing once playback has gone on to another topic, such as a later request.
 pub(super) fn add_to(packets: &mut Vec<Packet>, frame: &Frame<'_>, card_of: CardOf<'_>) {
     let Some(citation) = frame.summary.citations.last() else { return };
     let cited_topic = citation.topic(frame.session());

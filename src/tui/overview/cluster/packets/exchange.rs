@@ -1,12 +1,11 @@
-//! Chooses the messages between nodes that a still picture shows.
+//! Chooses the messages between nodes that a paused picture shows.
 //!
 //! The arrows of several senders cross each other, and those of several moments contradict each
 //! other. So they are chosen as whole *exchanges*, whose arrows all begin or all end at one node,
 //! the *hub*. A leader's heartbeats are one exchange, and the acks to it are another.
 //!
 //! `recent` lists the candidates, and `choose` groups them into exchanges, ranks those, and keeps
-//! as many as the `ArrowBudget` allows. A message is *impaired* if a fault has forged, dropped or
-//! delayed it. A picture is *still* while playback is paused or animations are off.
+//! as many as the `ArrowBudget` allows.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,7 +47,7 @@ struct Rank {
 }
 
 impl Exchange {
-    /// Returns whether a fault has affected any of its messages.
+    /// Returns whether a fault has forged, dropped or delayed any of its messages.
     pub fn has_impaired(&self) -> bool {
         self.messages.iter().any(Message::is_impaired)
     }
@@ -147,26 +146,15 @@ pub(super) fn choose(
     let mut chosen: Vec<Exchange> = Vec::new();
     let mut used_links = BTreeSet::new();
     for mut exchange in ranked_exchanges(frame, messages) {
-        // If the first exchange is dropped at a partition, leave out other messages that are
-        // dropped early, unless the picture is large. Two that stop on opposite sides of the
-        // partition's wall would look like one message that passes it.
-        let is_first_blocked = chosen.first().is_some_and(|first| first.is_blocked(frame));
-        if is_first_blocked && !matches!(budget, ArrowBudget::Arrows(_)) {
-            exchange.messages.retain(|message| !message.is_dropped_early(frame));
-        }
-
-        let is_wanted = match (budget, &chosen[..]) {
+        let is_wanted = match chosen.first() {
             // The best exchange is always shown.
-            (_, []) => true,
-            (ArrowBudget::OneExchange, _) => false,
-            (ArrowBudget::Arrows(most), _) => used_links.len() + exchange.messages.len() <= most,
-            // Beside messages that get nowhere, show what the other nodes are doing.
-            (_, [first]) if is_first_blocked => {
-                exchange.hub != first.hub && !exchange.is_all_impaired()
-            }
-            // Add the same hub's other exchange, such as the acks to its heartbeats.
-            (ArrowBudget::OneHub, [first]) => exchange.hub == first.hub,
-            _ => false,
+            None => true,
+            Some(best) => match budget {
+                ArrowBudget::OneExchange => false,
+                ArrowBudget::Arrows(most) => used_links.len() + exchange.messages.len() <= most,
+                // The other budgets have room for at most two exchanges.
+                _ => chosen.len() == 1 && fit_as_second(&mut exchange, best, budget, frame),
+            },
         };
         if is_wanted && exchange.links().all(|link| !used_links.contains(&link)) {
             used_links.extend(exchange.links());
@@ -176,15 +164,36 @@ pub(super) fn choose(
     chosen
 }
 
+/// Returns whether `second` goes well with the `best` exchange. May first remove messages from it.
+fn fit_as_second(
+    second: &mut Exchange,
+    best: &Exchange,
+    budget: ArrowBudget,
+    frame: &Frame<'_>,
+) -> bool {
+    if best.is_blocked(frame) {
+        // Two messages that stop on opposite sides of a partition's wall would look like one
+        // message that passes it.
+        second.messages.retain(|message| !message.is_dropped_early(frame));
+        // If n1's heartbeats get nowhere, for example, show what the other nodes are doing.
+        return second.hub != best.hub && !second.is_all_impaired();
+    }
+    // Add the same hub's other exchange, such as the acks to its heartbeats.
+    budget == ArrowBudget::OneHub && second.hub == best.hub
+}
+
 /// What the messages of one exchange have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct ExchangeKey {
     hub: Address,
     is_outgoing: bool,
     kind: &'static str,
-    /// Zero if the messages may have been sent at different times.
+    /// When the messages were sent, or `ANY_TIME`.
     sent_at: Instant,
 }
+
+/// The `sent_at` of an exchange whose messages may have been sent at different times.
+const ANY_TIME: Instant = Instant::ZERO;
 
 /// Groups messages into exchanges, best first. A message can be in two: its sender's and its
 /// receiver's.
@@ -200,16 +209,17 @@ fn ranked_exchanges(frame: &Frame<'_>, messages: &[Message]) -> Vec<Exchange> {
 
         // A Byzantine node sends each of its conflicting values at a different moment. Ignore the
         // time, so that those messages form one exchange.
-        let sent_at = if byzantine.contains(&from) { Instant::ZERO } else { sent_at };
+        let sent_at = if byzantine.contains(&from) { ANY_TIME } else { sent_at };
         let sender_key = ExchangeKey { hub: from, is_outgoing: true, kind, sent_at };
         groups.entry(sender_key).or_default().insert(to, *message);
 
         // Of one sender's messages the newest is shown, unless an older one has a more important
-        // impairment. A more important `Impairment` compares as less.
-        let receiver_key =
-            ExchangeKey { hub: to, is_outgoing: false, kind, sent_at: Instant::ZERO };
+        // impairment.
+        let receiver_key = ExchangeKey { hub: to, is_outgoing: false, kind, sent_at: ANY_TIME };
         let incoming = groups.entry(receiver_key).or_default();
-        if incoming.get(&from).is_none_or(|older| message.impairment <= older.impairment) {
+        let keeps_older =
+            incoming.get(&from).is_some_and(|older| older.impairment.outranks(message.impairment));
+        if !keeps_older {
             incoming.insert(from, *message);
         }
     }

@@ -1,50 +1,38 @@
 //! The moving messages while the lab follows one *topic*, such as a write or an election.
 //!
-//! A `Shot` lists the topic's messages in *steps*, one for each kind of message. They are drawn as
-//! arrows that grow to where the messages really are, with one label for each kind. A message that
-//! has ended leaves a faint *trail* for a moment. All other messages are *background*: they have no
-//! label, and mostly appear only while the topic has nothing to show.
-//!
-//! `traffic` returns, most important first: the message that is cited as evidence for a violation,
-//! the steps' arrows, the background, the trails, a client's lost request, and the monitor's health
-//! checks. A `Packet` is a message as it is drawn, between two *cards*, the boxes of nodes or
-//! clients. Names that end in `_us` or `_US` are microseconds of real time. Other times are
-//! simulated.
+//! The `Shot`, the lab's plan for showing the topic, lists its messages in *steps*: one for each
+//! kind of message, such as the vote requests and then the votes. They are drawn as arrows that
+//! grow to where the messages really are, with one label for each step. When a message has ended,
+//! its arrow stays for a moment as a faint *trail*. `background` adds some of the other messages.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::super::{has_cards, steps};
+use super::super::steps;
 use super::look::{Message, Visible, mark_as_forged};
 use super::motion::{self, ALMOST_THERE, Motion};
 use super::{
-    CardOf, Frame, PACKETS_MAX, RECENT, Traffic, ago, cited, drawable, ended_before,
-    is_between_nodes, is_lost, is_probe, lost_requests, moving,
+    CardOf, Frame, PACKETS_MAX, RECENT, Traffic, ago, cited, drawable, is_between_nodes,
+    lost_requests, moving,
 };
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between};
+use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
 use crate::narration::shots::{Shot, Step};
 use crate::sim::{EventId, Instant, Outcome, Span};
-use crate::tui::widgets::stage::{ARROW_MARK, Colours, FORGED_MARK, Packet};
+use crate::tui::widgets::stage::{ARROW_MARK, Colours, Packet};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The most different labels at one time.
 const LABELS_MAX: usize = 4;
-/// The background messages are chosen anew in each period of this many real microseconds.
-const PERIOD_US: i64 = 300_000;
-/// The most background messages from one period, on the grid of a large cluster and between cards.
-const GRID_BACKGROUND_MAX: usize = 10;
-const CARDS_BACKGROUND_MAX: usize = 4;
 /// For how long a trail stays, as a multiple of `Session::usual_message_delay`.
 const TRAIL_DELAYS: u64 = 3;
-/// The most links that are drawn. Behind so few messages, more would be clutter.
+/// The most faint lines between nodes that exchange messages. With more, none is drawn.
 const LINKS_MAX: usize = 6;
 /// The most trace records that are read for a frame.
 const RECORDS_MAX: u32 = 800;
-const FAINT: Colours = Colours { line: StyleRole::Border, label: StyleRole::Muted };
-const SUBDUED: Colours = Colours { line: StyleRole::Muted, label: StyleRole::Text };
+pub(super) const FAINT: Colours = Colours { line: StyleRole::Border, label: StyleRole::Muted };
 
-/// Chooses the messages. `probe` is the monitor's last health check and its response, if it is
-/// shown.
+/// Chooses the messages, most important first. `probe` is the monitor's last health check and its
+/// response, if it is shown.
 pub(super) fn traffic(
     frame: &Frame<'_>,
     card_of: CardOf<'_>,
@@ -94,15 +82,15 @@ fn window_start(frame: &Frame<'_>, motion: &Motion<'_>) -> Instant {
 }
 
 /// The inputs from which the messages are chosen.
-struct Chooser<'a, 'frame> {
-    frame: &'a Frame<'frame>,
-    card_of: CardOf<'a>,
-    motion: &'a Motion<'a>,
-    shot: Option<&'a Shot>,
+pub(super) struct Chooser<'a, 'frame> {
+    pub frame: &'a Frame<'frame>,
+    pub card_of: CardOf<'a>,
+    pub motion: &'a Motion<'a>,
+    pub shot: Option<&'a Shot>,
     /// The recent messages, in the order in which they were sent.
-    paths: &'a [MessagePath],
+    pub paths: &'a [MessagePath],
     /// The time from which `paths` is complete.
-    complete_since: Instant,
+    pub complete_since: Instant,
 }
 
 /// A message of one of the topic's steps.
@@ -120,28 +108,34 @@ impl Chooser<'_, '_> {
         let mut trails = self.trails();
 
         let is_at_rest = packets.iter().all(|packet| packet.progress >= 1.0);
-        let has_nothing_to_show = is_at_rest && trails.is_empty();
-        let has_ended = self.shot.is_none_or(|shot| self.frame.now() >= shot.ends);
-        // In protocols such as gossip, a round takes far longer than its messages, so the
-        // background is always shown.
-        let has_slow_rounds = self.frame.session().facts().acts_over_seconds;
+        let is_idle = is_at_rest && trails.is_empty();
 
         // Drop a trail if one of the steps' arrows joins the same two cards.
         let link_of = |packet: &Packet| (packet.from.min(packet.to), packet.from.max(packet.to));
         trails.retain(|trail| packets.iter().all(|packet| link_of(packet) != link_of(trail)));
 
-        let is_topic_over = is_at_rest && has_ended;
-        if has_nothing_to_show || is_topic_over || has_slow_rounds {
+        let is_over = is_at_rest && self.has_topic_ended();
+        // In protocols such as gossip, a round takes far longer than its messages, so the
+        // background is always shown.
+        let has_slow_rounds = self.frame.session().facts().acts_over_seconds;
+        if is_idle || is_over || has_slow_rounds {
             self.add_background(&mut packets);
         }
         packets.extend(trails);
 
-        // Show a lost request in an idle picture, unless the topic is itself an unfinished request.
-        let follows_request = !has_ended && self.shot.is_some_and(|shot| shot.op.is_some());
-        if has_nothing_to_show && !follows_request {
+        if is_idle && !self.follows_unfinished_request() {
             packets.extend(self.lost_request());
         }
         packets
+    }
+
+    fn has_topic_ended(&self) -> bool {
+        self.shot.is_none_or(|shot| self.frame.now() >= shot.ends)
+    }
+
+    fn follows_unfinished_request(&self) -> bool {
+        let is_request = self.shot.is_some_and(|shot| shot.op.is_some());
+        is_request && !self.has_topic_ended()
     }
 
     /// Returns the arrows of the topic's messages that are in flight, or have just been dropped.
@@ -153,9 +147,9 @@ impl Chooser<'_, '_> {
                 messages.extend(self.step_message(path, step_index, planned_end));
             }
         }
-        // Earlier messages get the labels. Forged messages come first, and dropped ones last.
-        // Otherwise the slowest message of the oldest broadcast comes first, so that its label
-        // seldom moves.
+        // Labels go to the messages at the front, so put forged messages first and dropped ones
+        // last. Among the rest, the slowest message of the oldest broadcast comes first. It stays
+        // on the screen longest, so its label seldom has to jump to another arrow.
         messages.sort_by_key(|&StepMessage { message, step_index, ends_at, .. }| {
             let has_ended = ends_at < self.frame.now();
             (!message.is_forged(), has_ended, step_index, message.path.sent_at, Reverse(ends_at))
@@ -254,107 +248,8 @@ impl Chooser<'_, '_> {
         self.finished_arrow(lost.into_iter().min_by_key(|path| path.from)?)
     }
 
-    /// Adds unlabelled arrows for messages outside the steps, until `packets` has two periods'
-    /// worth.
-    fn add_background(&self, packets: &mut Vec<Packet>) {
-        let is_grid = !has_cards(self.frame.run());
-        let per_period = if is_grid { GRID_BACKGROUND_MAX } else { CARDS_BACKGROUND_MAX };
-        // While a failure detector has no suspicion to spread, its routine probes are all that the
-        // grid shows, so draw them less faintly.
-        let is_whole_picture =
-            is_grid && packets.is_empty() && self.shot.is_some_and(|shot| shot.carriers.is_empty());
-        let colours = if is_whole_picture { SUBDUED } else { FAINT };
-
-        // If `paths` covers less than one period, there are too many messages to read them all. Use
-        // a sample instead.
-        let sample = (self.motion.ago(PERIOD_US) < self.complete_since).then(|| self.sample());
-        let candidates = self.background_candidates(sample.as_deref().unwrap_or(self.paths));
-        for path in self.thin_out(candidates, per_period) {
-            if packets.len() >= 2 * per_period {
-                break;
-            }
-            let Some(progress) = self.motion.progress(path) else { continue };
-            let message = Message::of(self.frame, *path);
-            let Some(mut packet) = self.arrow(message, progress) else { continue };
-            packet.labels.clear();
-            if message.is_forged() {
-                packet.mark = FORGED_MARK;
-            } else if !message.is_impaired() && !self.spreads_topic(path) {
-                packet.colours = colours;
-            }
-            packets.push(packet);
-        }
-    }
-
-    /// Reads only the messages that were sent in the first two message delays of the current
-    /// period.
-    fn sample(&self) -> Vec<MessagePath> {
-        let session = self.frame.session();
-        let now = self.frame.now();
-        let start = self.motion.ago(self.motion.real_us(now).rem_euclid(PERIOD_US));
-        let end = now.min(start + Span(2 * session.usual_message_delay().0));
-        let mut paths = between(session, &(start..=end));
-        paths.retain(|path| !is_probe(path) && path.from != path.to && path.sent_at >= start);
-        paths
-    }
-
-    /// Lists the visible messages that belong to no step. Only the most informative kind that was
-    /// sent in the last period is kept: those that spread the topic, those between nodes, or the
-    /// clients'.
-    fn background_candidates<'p>(&self, paths: &'p [MessagePath]) -> Vec<&'p MessagePath> {
-        let steps = self.shot.iter().flat_map(|shot| &shot.steps);
-        let in_steps: BTreeSet<EventId> =
-            steps.flat_map(|step| &step.messages).map(|message| message.sent).collect();
-        let visible_since = self.motion.since();
-        let mut candidates: Vec<&MessagePath> = paths
-            .iter()
-            .filter(|path| !ended_before(path, visible_since) && !in_steps.contains(&path.sent))
-            .collect();
-
-        let rank = |path: &MessagePath| (self.spreads_topic(path), is_between_nodes(path));
-        let best_rank = candidates
-            .iter()
-            .rev()
-            .take_while(|path| self.motion.elapsed_us(path.sent_at) <= PERIOD_US)
-            .map(|path| rank(path))
-            .max();
-        if let Some(best_rank) = best_rank {
-            candidates.retain(|path| rank(path) >= best_rank);
-        }
-        candidates
-    }
-
-    /// Keeps the first `per_period` messages of each period, at most one on each link. Lost
-    /// requests are left to `lost_request`.
-    fn thin_out<'p>(&self, paths: Vec<&'p MessagePath>, per_period: usize) -> Vec<&'p MessagePath> {
-        let mut chosen = Vec::new();
-        let mut current_period = 0;
-        let mut used_links = BTreeSet::new();
-        for path in paths {
-            let period = self.motion.real_us(path.sent_at).div_euclid(PERIOD_US);
-            if period != current_period {
-                current_period = period;
-                used_links.clear();
-            }
-            let is_lost_request = !path.from.is_node() && is_lost(path);
-            if is_lost_request || used_links.len() >= per_period {
-                continue;
-            }
-            if used_links.insert((path.from, path.to)) {
-                chosen.push(path);
-            }
-        }
-        chosen
-    }
-
-    /// Returns whether a message outside the steps brings news of the topic to a node, as gossip
-    /// does.
-    fn spreads_topic(&self, path: &MessagePath) -> bool {
-        self.shot.is_some_and(|shot| shot.carriers.contains(&path.sent))
-    }
-
     /// Returns an arrow that has grown to `progress`. The legend does not list it.
-    fn arrow(&self, message: Message, progress: f32) -> Option<Packet> {
+    pub fn arrow(&self, message: Message, progress: f32) -> Option<Packet> {
         let visible = Visible { message, progress, is_whole: false };
         let mut packet = visible.packet(self.frame, self.card_of)?;
         if message.is_forged() {

@@ -1,17 +1,15 @@
-//! How one message looks: its mark, its colour and its label.
+//! How one message looks: its glyph, its colour and its label.
 //!
 //! A moving message is drawn as a *mark*, such as `●`, which differs for each kind of message. In a
-//! still picture it is a *whole* arrow from its sender to where it ends. Labels are lists of
-//! alternative wordings, longest first.
+//! still picture it is a whole arrow from its sender to where it ends. Labels are lists of
+//! alternative texts, longest first.
 //!
 //! `Message::of` classifies a message from the trace by what a fault has done to it. `Visible` adds
-//! its position, and `Visible::packet` turns that into the `Packet` that is drawn between two
-//! *cards*, the boxes of nodes or clients. `End::Open` is a message in flight. Without a `due`
-//! time, it is queued at its receiver.
+//! its position, and `Visible::packet` turns that into the `Packet` that is drawn.
 
 use super::super::unhealed_faults;
 use super::motion::{self, ALMOST_THERE};
-use super::{CardOf, Frame, is_between_nodes, is_link_cut};
+use super::{CardOf, Frame, is_between_nodes, is_link_cut, is_lost};
 use crate::faults::FaultSpec;
 use crate::lab::text::message_label::with_value;
 use crate::lab::trace_queries::exchanges;
@@ -42,6 +40,13 @@ pub(super) enum Impairment {
     None,
 }
 
+impl Impairment {
+    /// Returns whether this impairment is more important to show than `other`.
+    pub fn outranks(self, other: Impairment) -> bool {
+        self < other
+    }
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Message {
     pub path: MessagePath,
@@ -65,12 +70,18 @@ impl Message {
         };
         let longest_latency = frame.session().scenario().network.longest_latency();
         let is_late = arrival.since(path.sent_at).0 > 2 * longest_latency.0;
-        let impairment = match path.end {
-            _ if is_altered_by_known_fault(frame, &path) => Impairment::Forged,
-            End::Lost { .. } => Impairment::Lost,
-            End::Open { due: None } if is_late => Impairment::Queued,
-            _ if is_late => Impairment::Late,
-            _ => Impairment::None,
+        // An open message is still in flight. Without a `due` time, it is in its receiver's queue.
+        let is_queued = matches!(path.end, End::Open { due: None });
+        let impairment = if is_altered_by_known_fault(frame, &path) {
+            Impairment::Forged
+        } else if is_lost(&path) {
+            Impairment::Lost
+        } else if is_late && is_queued {
+            Impairment::Queued
+        } else if is_late {
+            Impairment::Late
+        } else {
+            Impairment::None
         };
         Message { path, impairment }
     }
@@ -219,8 +230,10 @@ impl Message {
 
     /// Returns what the legend calls the message's mark.
     fn legend_names(&self, names: Names) -> Vec<String> {
+        if self.is_forged() {
+            return names.with_value.into();
+        }
         match (self.path.from, self.path.to) {
-            _ if self.is_forged() => names.with_value.into(),
             (Address::Client(_), _) => vec!["request".to_owned()],
             (_, Address::Client(_)) => vec!["response".to_owned()],
             _ => names.plain.into(),

@@ -1,21 +1,20 @@
-//! Chooses the messages that the picture of a cluster shows, as `Packet`s for the stage to draw.
+//! Chooses the messages that the picture of a cluster shows.
 //!
 //! There are far more messages than fit, and the choice depends on what the user is doing:
 //!
 //! | Module | When | What it shows |
 //! |---|---|---|
 //! | `waiting` | In manual mode | The messages that the user can deliver |
-//! | `cited` | The headline describes a violation | The message that caused it |
+//! | `cited` | The overview describes a violation | The message that caused it |
 //! | `still` | Playback is paused | A few recent messages, as whole arrows |
 //! | `followed` | The lab follows a topic, such as an election | That topic's messages |
 //! | `moving` | In any other playback | The messages in flight |
 //!
-//! `look` styles and labels one message, and `motion` says how far it has moved on the screen.
-//!
-//! A `MessagePath` is a message as the trace records it, and a `Packet` is that message as it is
-//! drawn. The *stage* is the picture, in which each node is a box, called a *card*. A *probe* is a
-//! monitor's health check. The *headline* is the overview's short summary of the run.
+//! Each reads messages from the trace as `MessagePath`s, and returns `Packet`s to draw between the
+//! boxes (*cards*) of nodes. `look` styles and labels one message, and `motion` says how far it has
+//! moved on the screen.
 
+mod background;
 mod cited;
 mod exchange;
 mod followed;
@@ -40,20 +39,20 @@ use crate::tui::widgets::stage::Packet;
 
 /// For how long a client's lost request stays in the picture, and a link counts as in use.
 const RECENT: Span = Span::millis(250);
-/// How far back a quiet cluster's last messages, or a monitor's last probe, are looked for.
+/// How far back a quiet cluster's last messages, or a monitor's last health check, are looked for.
 const LOOKBACK: Span = Span::millis(1_200);
 const PACKETS_MAX: usize = 64;
 
 /// How many arrows a still picture has room for. An *exchange* is one node's broadcast, or the
-/// messages of one kind that it receives. That node is the exchange's *hub*.
+/// messages of one kind that it receives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ArrowBudget {
     /// Only the best exchange, in a narrow ring of cards.
     OneExchange,
     /// One exchange, and a second if the first is dropped close to its sender.
-    Low,
-    /// The same, and a client's request.
-    Narrow,
+    OneOrTwoExchanges,
+    /// The same, and a client's message that a fault has affected.
+    OneOrTwoExchangesAndClient,
     /// What one node sends, and what it receives.
     OneHub,
     /// As many exchanges as fit in this number of arrows.
@@ -65,7 +64,7 @@ pub(super) enum ArrowBudget {
 
 impl ArrowBudget {
     const fn is_small(self) -> bool {
-        matches!(self, ArrowBudget::OneExchange | ArrowBudget::Low)
+        matches!(self, ArrowBudget::OneExchange | ArrowBudget::OneOrTwoExchanges)
     }
 }
 
@@ -90,7 +89,8 @@ pub(super) struct Traffic {
 
 impl Traffic {
     /// Chooses among the messages whose sender and receiver have a card. The monitor's last probe
-    /// of the node `probed` stays in the picture, as it would otherwise be there only for a moment.
+    /// (health check) of the node `probed` stays in the picture, as it would otherwise be there
+    /// only for a moment.
     pub fn read(
         frame: &Frame<'_>,
         card_of: CardOf<'_>,
@@ -122,8 +122,7 @@ impl Traffic {
             None => RealClock::steady(crossing),
         };
         let motion = Motion::new(frame.session(), clock, frame.now());
-        // `focus` is set while the lab plays one topic at a time.
-        if frame.summary.focus.is_some() {
+        if frame.summary.follows_topics() {
             followed::traffic(frame, card_of, &motion, &probe)
         } else {
             moving::traffic(frame, card_of, &motion, probe)
@@ -165,8 +164,8 @@ fn drawable(frame: &Frame<'_>, card_of: CardOf<'_>, since: Instant) -> Vec<Messa
         let has_cards = card_of(path.from).is_some() && card_of(path.to).is_some();
         has_cards && !is_probe(path) && path.from != path.to
     });
-    // While the headline cites requests, the clients' card lists only those. Hide the clients'
-    // messages, because any such arrow would seem to belong to a cited request.
+    // If requests are the evidence for a violation, the clients' card lists only those. Hide the
+    // clients' messages, because any such arrow would seem to belong to a listed request.
     if frame.summary.citations.last().is_some_and(Citation::has_requests) {
         paths.retain(is_between_nodes);
     }

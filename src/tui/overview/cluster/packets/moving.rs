@@ -1,9 +1,6 @@
-//! Chooses the moving messages during playback, if the lab follows no particular topic.
+//! Chooses the moving messages during playback, if the lab follows no single request or election.
 //!
 //! At a low speed, every message in flight is shown. At a high speed, they are sampled.
-//!
-//! A *topic* is one request, election or the like. A *link* is a faint line between two *cards*,
-//! the boxes of nodes. A *crossing* is the real time that the fastest message takes on the screen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +19,7 @@ use crate::tui::widgets::stage::Packet;
 const SAMPLING_THRESHOLD: Span = Span::millis(40);
 /// When sampling, about this many of the latest messages are considered. A quarter is in motion.
 const SAMPLE_SIZE: usize = 96;
-/// More idle links than this look like noise.
+/// The most *links*, faint lines between nodes that exchange messages. More would look like noise.
 const LINKS_MAX: usize = 10;
 
 /// Chooses the messages. `probe` is the monitor's last health check and its response, if it is
@@ -86,7 +83,7 @@ fn choose(frame: &Frame<'_>, motion: &Motion<'_>, paths: &[MessagePath]) -> Vec<
 
 /// Keeps about `SAMPLE_SIZE` in every `total` messages, chosen by a hash of each message's ID, so
 /// that the choice is the same in every frame. Of those, each sender and receiver keep at most one
-/// lost message and one other for each crossing.
+/// lost message and one other in each period of `CROSSING_US`.
 fn sample<'a>(
     paths: Vec<&'a MessagePath>,
     total: usize,

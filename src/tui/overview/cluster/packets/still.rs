@@ -1,11 +1,8 @@
 //! Chooses the arrows of a still picture, which is shown while playback is paused.
 //!
-//! It has the monitor's last probe, one or more `exchange`s between nodes, and at most one message
-//! to or from a client.
-//!
-//! A *probe* is a health check. An *exchange* is a group of arrows that all begin or all end at one
-//! node, such as a leader's heartbeats. A *topic* is the request, election or the like to which the
-//! arrows are limited. The `ArrowBudget` says how many arrows there is room for.
+//! As far as the `ArrowBudget` allows, the picture has the monitor's last health check, one or more
+//! `Exchange`s between nodes (such as a leader's heartbeats), and at most one message to or from a
+//! client.
 
 use super::exchange::{self, Exchange};
 use super::look::{Impairment, Message, Visible};
@@ -37,8 +34,8 @@ pub(super) fn traffic(
     let paths = latest_paths(frame, card_of, frame.summary.topic);
     let recent = exchange::recent(frame, &paths);
 
-    // A probe is shown if the monitor matters, as in a gray failure. In a small picture, it and the
-    // clients' message then replace the exchanges.
+    // A probe is shown if the monitor matters, as in a gray failure. Unless the picture is
+    // spacious, the probe then takes the place of the exchanges.
     let is_spacious = matches!(budget, ArrowBudget::Arrows(_));
     let shows_exchanges = is_spacious || probe.is_empty();
     let exchanges =
@@ -47,12 +44,14 @@ pub(super) fn traffic(
         exchanges.iter().flat_map(|exchange| &exchange.messages).copied().collect();
 
     // The fuller the picture, the more important a client's message must be to get an arrow.
-    let filter = if is_spacious || (exchanges.is_empty() && probe.is_empty()) {
+    let is_empty = exchanges.is_empty() && probe.is_empty();
+    let is_full = budget.is_small() && !exchanges.is_empty();
+    let filter = if is_spacious || is_empty {
         ClientFilter::Any
-    } else if exchanges.is_empty() || !budget.is_small() {
-        ClientFilter::Impaired
-    } else {
+    } else if is_full {
         ClientFilter::Selected
+    } else {
+        ClientFilter::Impaired
     };
     if let Some(path) = client_message(frame, &paths, filter) {
         messages.push(Message::of(frame, *path));

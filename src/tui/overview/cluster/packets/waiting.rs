@@ -60,10 +60,9 @@ fn arrow(
     let end = End::Open { due: None };
     let path = MessagePath { from, to, detail, sent, sent_at: frame.now(), end };
     let mut message = Message::of(frame, path);
-    if waiting.is_held {
-        // Style a message that is held back as late, unless a fault has forged it. A more important
-        // `Impairment` compares as less.
-        message.impairment = message.impairment.min(Impairment::Late);
+    // Style a message that is held back as late, unless a fault has forged it.
+    if waiting.is_held && Impairment::Late.outranks(message.impairment) {
+        message.impairment = Impairment::Late;
     }
 
     let mut packet =
