@@ -33,7 +33,7 @@ pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> 
                 names: Vec::new(),
                 mark: '●',
                 colours: colours(row.trouble),
-                fate: outcome(&scene.actors[row.from], &scene.actors[to], lost_at),
+                delivery: outcome(&scene.actors[row.from], &scene.actors[to], lost_at),
                 progress,
                 // A message that has finished its way is drawn as a complete arrow.
                 is_whole: progress >= 1.0,

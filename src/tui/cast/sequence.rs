@@ -44,7 +44,7 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) {
         percent: painter.percent,
         margins: NoteMargins { left: LEFT_MARGIN, right: right_margin(scene) },
         counts_hidden: false,
-        fills: true,
+        is_whole_page: true,
         ..Options::default()
     };
     let drawing =
@@ -176,12 +176,12 @@ fn shape(event: &Event) -> Shape {
         matches!(event.what, EntryKind::Message(passage) if passage.end == exchanges::End::Held);
     let mut ends = Vec::new();
     for &(to, lost_at) in &event.to {
-        let fate = match lost_at {
+        let delivery = match lost_at {
             Some(point) => Delivery::Lost(message_chart::loss(point)),
             None if is_held => Delivery::InFlight,
             None => Delivery::Delivered,
         };
-        ends.push(End { to, fate, leg: Leg::Whole });
+        ends.push(End { to, delivery, leg: Leg::Whole });
     }
     Shape::Arrow(ends)
 }

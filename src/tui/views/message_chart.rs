@@ -150,7 +150,7 @@ fn message_entry(members: &[Address], exchange: &DiagramEntry, message: MessageR
         && let Some(to) = to
         && from != to
     {
-        let arrow = Shape::Arrow(vec![End { to, fate: outcome, leg: Leg::Whole }]);
+        let arrow = Shape::Arrow(vec![End { to, delivery: outcome, leg: Leg::Whole }]);
         let row = Row::new(exchange.record.0, from, arrow, String::new());
         return Entry {
             row: with_label(row, exchange.label.clone()),

@@ -103,7 +103,7 @@ fn arrow_length(packet: &Packet, node_areas: &[Rect]) -> u16 {
 }
 
 fn is_lost(packet: &Packet) -> bool {
-    packet.fate != Delivery::Delivered
+    packet.delivery != Delivery::Delivered
 }
 
 /// Moves the notable messages to the front, and removes the labels of all but a few of them. A

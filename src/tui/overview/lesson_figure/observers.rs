@@ -106,7 +106,7 @@ fn delivered_message(from: usize, to: usize, label: &str) -> Packet {
         names: Vec::new(),
         mark: '●',
         colours: Colours { line: StyleRole::Muted, label: StyleRole::Text },
-        fate: Delivery::Delivered,
+        delivery: Delivery::Delivered,
         progress: 1.0,
         is_whole: true,
     }

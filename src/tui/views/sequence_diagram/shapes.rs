@@ -138,7 +138,7 @@ fn arrow(
     }
     // Several receivers can share a lifeline, such as "4 others". Merge consecutive arrow ends on
     // such a lifeline if they have the same outcome.
-    ends.dedup_by_key(|end| (end.to, end.fate));
+    ends.dedup_by_key(|end| (end.to, end.delivery));
     if ends.is_empty() {
         return None;
     }
@@ -161,7 +161,7 @@ fn arrow_end(message: &Message<'_>, path: &MessagePath, to: usize) -> End {
         Part::Main if message.late_sends.contains(&path.sent) => Leg::Leaves(path.sent.0),
         Part::Main => Leg::Whole,
     };
-    End { to, fate: outcome, leg }
+    End { to, delivery: outcome, leg }
 }
 
 /// Returns the mark of a local event. Its caption says what it is.

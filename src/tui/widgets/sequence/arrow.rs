@@ -9,9 +9,8 @@
 //! │               ╰►│
 //! ```
 //!
-//! A `Row` has one `End` for each receiver, and the end's `Leg` says which of these two rows it is,
-//! or that the message is whole. The *pitch* is the distance between neighbouring lifelines.
-//! Faults, losses and tracks are drawn in `StyleRole::Active`, the colour of an active fault.
+//! The first row's `Leg` is `Leaves`, the second's is `Lands`, and any other message's is `Whole`.
+//! Losses and tracks are drawn in `StyleRole::Active`, the colour of an active fault.
 
 use std::collections::BTreeMap;
 
@@ -23,9 +22,11 @@ use super::{Delivery, Emphasis, End, Leg, Painter, Row};
 use crate::tui::widgets::stage::Loss;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The most tracks that run side by side. Any others share the outermost.
+/// The most *lanes*, which are columns for tracks, beside one lifeline. Further tracks share the
+/// outermost.
 const LANES_MAX: u16 = 3;
-/// From this distance between lifelines, a message that has not arrived ends well short of one.
+/// From this *pitch*, the distance between lifelines, an undelivered message ends further from its
+/// receiver.
 const WIDE_PITCH: u16 = 12;
 /// The cells that a shortened arrow keeps beyond the length of its label.
 const LABEL_SLACK: u16 = 10;
@@ -63,30 +64,36 @@ impl Painter<'_, '_> {
 
         let from = self.columns.xs[row.from];
         let to = self.columns.xs[end.to];
-        let pitch = self.columns.pitch;
-        // A message that has not arrived stops this many cells before its receiver: more if the
-        // lifelines are far apart.
-        let undelivered_gap = if self.sequence.lifelines[end.to].is_near_next {
+        match end.delivery {
+            Delivery::Delivered | Delivery::Lost(Loss::AtReceiver) => short_of(from, to, 1),
+            Delivery::Lost(Loss::AtSender) => short_of(to, from, 2),
+            Delivery::Lost(_) => short_of(from, to, self.gap_after_loss(row, end)),
+            Delivery::InFlight | Delivery::Held => short_of(from, to, self.undelivered_gap(end)),
+        }
+    }
+
+    /// Returns how many cells before its receiver an undelivered message stops.
+    fn undelivered_gap(&self, end: &End) -> u16 {
+        if self.sequence.lifelines[end.to].is_near_next {
             1
-        } else if pitch >= WIDE_PITCH {
+        } else if self.columns.pitch >= WIDE_PITCH {
             3
         } else {
             2
-        };
-        match end.fate {
-            Delivery::Delivered | Delivery::Lost(Loss::AtReceiver) => short_of(from, to, 1),
-            Delivery::Lost(Loss::AtSender) => short_of(to, from, 2),
-            // With room to spare, a message that the network loses ends as much as half a pitch
-            // early, provided that its arrow stays long enough for the label.
-            Delivery::Lost(_) if pitch > PITCH_MAX => {
-                let label_room = (row.text.len() + row.details.len()).min(100) as u16 + LABEL_SLACK;
-                let spare = from.abs_diff(to).saturating_sub(label_room);
-                short_of(from, to, spare.clamp(undelivered_gap, pitch / 2))
-            }
-            Delivery::Lost(_) | Delivery::InFlight | Delivery::Held => {
-                short_of(from, to, undelivered_gap)
-            }
         }
+    }
+
+    /// Returns how many cells before its receiver a message stops if the network has lost it. In a
+    /// very wide diagram it stops up to half a pitch early, as far as its label still fits.
+    fn gap_after_loss(&self, row: &Row, end: &End) -> u16 {
+        let gap_min = self.undelivered_gap(end);
+        let pitch = self.columns.pitch;
+        if pitch <= PITCH_MAX {
+            return gap_min;
+        }
+        let full_length = self.columns.xs[row.from].abs_diff(self.columns.xs[end.to]);
+        let label_room = (row.text.len() + row.details.len()).min(100) as u16 + LABEL_SLACK;
+        full_length.saturating_sub(label_room).clamp(gap_min, pitch / 2)
     }
 
     /// Draws the lines up to `reach` cells from the sender.
@@ -157,7 +164,7 @@ impl Painter<'_, '_> {
         let track_x = self.tip(row, end);
         let head = Head::of(row, end);
         let reaches_receiver =
-            matches!(end.fate, Delivery::Delivered | Delivery::Lost(Loss::AtReceiver));
+            matches!(end.delivery, Delivery::Delivered | Delivery::Lost(Loss::AtReceiver));
         if !reaches_receiver {
             self.glyph(track_x, y, head.glyph, head.style);
             return;
@@ -190,18 +197,25 @@ struct Head {
 impl Head {
     fn of(row: &Row, end: &End) -> Head {
         let goes_right = end.to > row.from;
-        let glyph = match (end.leg, end.fate) {
-            (Leg::Leaves(_), _) if goes_right => '╮',
-            (Leg::Leaves(_), _) => '╭',
-            (_, Delivery::Lost(_)) => '╳',
-            (_, Delivery::Held) => '‖',
-            (Leg::Lands(_), Delivery::InFlight) => '▼',
-            (_, Delivery::Delivered | Delivery::InFlight) => {
+        if let Leg::Leaves(_) = end.leg {
+            // The line turns down into its track.
+            return Head::highlighted(if goes_right { '╮' } else { '╭' });
+        }
+
+        let is_on_track = matches!(end.leg, Leg::Lands(_));
+        match end.delivery {
+            Delivery::Lost(_) => Head::highlighted('╳'),
+            Delivery::Held => Head::highlighted('‖'),
+            Delivery::InFlight if is_on_track => Head::highlighted('▼'),
+            Delivery::InFlight | Delivery::Delivered => {
                 let is_past = row.emphasis == Emphasis::Past;
                 let style = if is_past { StyleRole::Muted } else { StyleRole::Text };
-                return Head { glyph: arrowhead(goes_right), style };
+                Head { glyph: arrowhead(goes_right), style }
             }
-        };
+        }
+    }
+
+    const fn highlighted(glyph: char) -> Head {
         Head { glyph, style: StyleRole::Active }
     }
 }
@@ -216,7 +230,7 @@ fn line_style(row: &Row) -> StyleRole {
 
 /// Returns whether a message has neither arrived nor been lost yet.
 const fn is_pending(end: &End) -> bool {
-    matches!(end.fate, Delivery::InFlight | Delivery::Held)
+    matches!(end.delivery, Delivery::InFlight | Delivery::Held)
 }
 
 /// Returns the column that is `cells` short of `to`, on the way from `from`.

@@ -20,18 +20,19 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 const PITCH_MIN: u16 = 4;
-/// The pitch at which most labels fit. Margins get only what is left then.
+/// The pitch at which most labels fit. The margins grow only with width that this pitch leaves
+/// over.
 const PITCH_USUAL: u16 = 19;
 /// The pitch at which a short label, such as `heartbeat`, still fits.
 const PITCH_TIGHT: u16 = 11;
 pub(super) const PITCH_MAX: u16 = 32;
 /// The largest pitch of a diagram that is the whole page.
-const PITCH_FILLING: u16 = 52;
+const PITCH_WHOLE_PAGE: u16 = 52;
 /// The distance between two lifelines that exchange no messages.
 pub(crate) const PITCH_NEAR: u16 = 5;
 /// The most that a heading sticks out on each side of its lifeline.
 const OVERHANG_MAX: u16 = 9;
-/// The same, where captions take much of the width.
+/// The same, if captions beside the diagram take much of the width.
 const OVERHANG_NARROW: u16 = 3;
 /// The most columns that are kept for a name.
 const NAME_WIDTH_MAX: u16 = 40;
@@ -61,36 +62,22 @@ impl Columns {
     pub fn new(sequence: &Sequence, options: Options, canvas: &Canvas<'_>) -> Option<Columns> {
         let lifelines = &sequence.lifelines;
         let area = canvas.area;
-        let first = lifelines.first()?;
 
-        // Lifelines that are near their neighbour take a fixed width. The others share the rest.
         let near_pitch = near_pitch(lifelines, canvas);
-        let near_count =
-            lifelines.iter().filter(|lifeline| lifeline.is_near_next).count().min(100) as u16;
-        let spread_count = (lifelines.len().min(1_000) as u16).saturating_sub(near_count).max(1);
-        let room = area.width.saturating_sub(near_count * near_pitch);
-
-        // Each margin starts as half of one lifeline's share of the width.
-        let overhang_max = if options.has_captions { OVERHANG_NARROW } else { OVERHANG_MAX };
-        let overhang = (room / (2 * spread_count)).clamp(2, overhang_max);
-        let mut widths =
-            Widths { room, gaps: (spread_count - 1).max(1), left: overhang, right: overhang };
-        let first_has_only_name = first.role.is_empty() && first.epoch.is_none();
-        if first_has_only_name {
-            widths.left = (name_width(first, canvas) / 2).clamp(1, overhang);
-        }
+        let mut widths = Widths::for_headings(lifelines, near_pitch, options, canvas)?;
         widths.widen_margins(options.margins);
-        if options.fills {
+        if options.is_whole_page {
             widths.make_room_for_note(widest_note_of_last(sequence, canvas));
         }
 
-        let pitch = widths.pitch().min(if options.fills { PITCH_FILLING } else { PITCH_MAX });
+        let pitch =
+            widths.pitch().min(if options.is_whole_page { PITCH_WHOLE_PAGE } else { PITCH_MAX });
         if pitch < PITCH_MIN || area.height <= HEADING_ROWS {
             return None;
         }
 
         let mut x = area.x + widths.left;
-        if options.fills {
+        if options.is_whole_page {
             // Centre the diagram.
             x += (widths.between_margins() - pitch * widths.gaps) / 2;
         }
@@ -187,6 +174,34 @@ struct Widths {
 }
 
 impl Widths {
+    /// Makes the margins just wide enough for the outer headings. Returns `None` if there are no
+    /// lifelines.
+    fn for_headings(
+        lifelines: &[Lifeline],
+        near_pitch: u16,
+        options: Options,
+        canvas: &Canvas<'_>,
+    ) -> Option<Widths> {
+        let first = lifelines.first()?;
+
+        // Lifelines that are near their neighbour take a fixed width. The others share the rest.
+        let near_count =
+            lifelines.iter().filter(|lifeline| lifeline.is_near_next).count().min(100) as u16;
+        let spread_count = (lifelines.len().min(1_000) as u16).saturating_sub(near_count).max(1);
+        let room = canvas.area.width.saturating_sub(near_count * near_pitch);
+
+        // A heading is centred on its lifeline, so half of its share of the width sticks out.
+        let overhang_max = if options.has_captions { OVERHANG_NARROW } else { OVERHANG_MAX };
+        let overhang = (room / (2 * spread_count)).clamp(2, overhang_max);
+        let first_has_only_name = first.role.is_empty() && first.epoch.is_none();
+        let left = if first_has_only_name {
+            (name_width(first, canvas) / 2).clamp(1, overhang)
+        } else {
+            overhang
+        };
+        Some(Widths { room, gaps: (spread_count - 1).max(1), left, right: overhang })
+    }
+
     /// Returns the distance from the first lifeline to the last, whose own column is the `+ 1`.
     const fn between_margins(self) -> u16 {
         self.room.saturating_sub(self.left + self.right + 1)

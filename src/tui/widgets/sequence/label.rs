@@ -9,9 +9,8 @@
 //! │── ack ───►│     │───►│ commit      │───►│
 //! ```
 //!
-//! A `Row` is one message, with an `End` for each receiver. A late message has a second row, its
-//! *landing*, at which it arrives. A *caption* is a sentence that the caller writes beside a row.
-//! The *pitch* is the distance between neighbouring lifelines.
+//! A late message has a second row for its arrival, which `Row::landing` identifies. That row has
+//! no horizontal arrow to write on.
 
 use std::ops::Range;
 
@@ -25,10 +24,15 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The cells of line that are left between the sender and the label, if there is room.
 const LEAD: u16 = 2;
-/// From this distance between lifelines, terms and ballots are spelt out.
+/// From this *pitch*, the distance between lifelines, terms and ballots are spelt out.
 const SPELT_OUT_FROM_PITCH: u16 = 26;
-/// From this height, a label takes a line of its own rather than be far from its sender.
+/// In a diagram of at least this height, a label takes a line of its own rather than be far from
+/// its sender.
 const ROOMY_FROM_HEIGHT: u16 = 17;
+/// The most cells between a lifeline and a label that counts as next to it.
+const NEXT_TO_SENDER: u16 = 2;
+/// The same for a message that is lost at its sender, whose `╳` takes two more cells.
+const NEXT_TO_CROSS: u16 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Position {
@@ -84,14 +88,23 @@ impl Stretch {
         }
     }
 
+    /// Returns the side of a stretch that is beside the arrow. A label keeps to the end that is
+    /// nearest to the arrow, so on the right it is left-aligned.
+    const fn is_right_of_arrow(&self) -> bool {
+        self.is_left_aligned
+    }
+
     fn distance_to(&self, x: u16) -> u16 {
         self.cells.start.abs_diff(x).min(self.cells.end.abs_diff(x))
     }
 }
 
 impl Painter<'_, '_> {
-    /// Finds the place for a row's label, if the row is a message. With captions, each row has only
-    /// one line, so there may be no place.
+    /// Finds the place for a row's label. Returns `None` if no label is to be drawn: the row is not
+    /// a message, or the label fits nowhere.
+    ///
+    /// `has_captions` means that the caller writes a sentence beside each row. A row then has only
+    /// one line, so its label cannot go above the arrow.
     pub(super) fn place_label(&self, index: usize, has_captions: bool) -> Option<Place> {
         let row = &self.sequence.rows[index];
         if row.ends().is_empty() {
@@ -113,6 +126,7 @@ impl Painter<'_, '_> {
         self.stretches_on_arrow(row).iter().find_map(|stretch| stretch.place_on_arrow(label_width))
     }
 
+    /// Finds a place for only the message's name, on its arrow or beside it.
     fn place_without_details(&self, index: usize) -> Option<Place> {
         let row = &self.sequence.rows[index];
         let text_width = width(&row.text, self.canvas);
@@ -125,18 +139,20 @@ impl Painter<'_, '_> {
     fn find_beside(&self, index: usize, label_width: u16) -> Option<Place> {
         let row = &self.sequence.rows[index];
         let sides = self.stretches_beside(index);
-        let prefers_above = self.canvas.area.height >= ROOMY_FROM_HEIGHT && row.landing().is_none();
-        if !prefers_above {
-            return sides.iter().find_map(|side| side.place_beside(label_width));
+        let is_roomy = self.canvas.area.height >= ROOMY_FROM_HEIGHT;
+        if is_roomy && row.landing().is_none() {
+            self.find_next_to_sender(row, &sides, label_width)
+        } else {
+            sides.iter().find_map(|side| side.place_beside(label_width))
         }
+    }
 
-        // A label at the far end of an arrow, or over a third lifeline, seems to belong to the node
-        // there. With height to spare, it goes above the arrow instead.
+    /// Finds a place on one of `sides` that is clearly the sender's. A label at the far end of an
+    /// arrow, or over a third lifeline, would seem to belong to the node there.
+    fn find_next_to_sender(&self, row: &Row, sides: &[Stretch], label_width: u16) -> Option<Place> {
         let sender_x = self.columns.xs[row.from];
-        let is_unsent = row.ends().iter().all(|end| end.fate == Delivery::Lost(Loss::AtSender));
-        // The side must begin next to the sender, or next to the cross of an unsent message, which
-        // is two cells further on.
-        let distance_max = if is_unsent { 4 } else { 2 };
+        let is_unsent = row.ends().iter().all(|end| end.delivery == Delivery::Lost(Loss::AtSender));
+        let distance_max = if is_unsent { NEXT_TO_CROSS } else { NEXT_TO_SENDER };
         let fits_between_lifelines = label_width + 2 <= self.columns.pitch;
         sides
             .iter()
@@ -170,7 +186,7 @@ impl Painter<'_, '_> {
         let rightmost = tips.fold(sender_x, u16::max);
 
         let mut stretches = Vec::new();
-        for (left, right) in self.stops(row).into_iter().tuple_windows() {
+        for (left, right) in self.occupied_columns(row).into_iter().tuple_windows() {
             if leftmost <= left && right <= rightmost {
                 stretches
                     .push(Stretch { cells: left + 1..right, is_left_aligned: left >= sender_x });
@@ -187,7 +203,7 @@ impl Painter<'_, '_> {
         let mut sides = Vec::new();
 
         // A message that never leaves has its label just beyond its cross.
-        if let [end @ End { fate: Delivery::Lost(Loss::AtSender), leg: Leg::Whole, .. }] =
+        if let [end @ End { delivery: Delivery::Lost(Loss::AtSender), leg: Leg::Whole, .. }] =
             row.ends()
         {
             let cross_x = self.tip(row, end);
@@ -196,9 +212,9 @@ impl Painter<'_, '_> {
             sides.push(Stretch { cells, is_left_aligned: receiver_x > cross_x });
         }
 
-        let stops = self.stops(row);
-        let leftmost = stops[0];
-        let rightmost = stops[stops.len() - 1];
+        let xs = self.occupied_columns(row);
+        let leftmost = xs[0];
+        let rightmost = xs[xs.len() - 1];
         let left = Stretch { cells: area.x..leftmost.saturating_sub(1), is_left_aligned: false };
         let right = Stretch { cells: rightmost + 2..area.right(), is_left_aligned: true };
 
@@ -218,16 +234,16 @@ impl Painter<'_, '_> {
 
     /// Lists the columns of an arrow's heads, its receivers and its sender, from the left. The arrival
     /// of a late message does not include the sender.
-    fn stops(&self, row: &Row) -> Vec<u16> {
-        let mut stops = Vec::new();
+    fn occupied_columns(&self, row: &Row) -> Vec<u16> {
+        let mut xs = Vec::new();
         for end in row.ends() {
-            stops.extend([self.tip(row, end), self.columns.xs[end.to]]);
+            xs.extend([self.tip(row, end), self.columns.xs[end.to]]);
         }
         if row.landing().is_none() {
-            stops.push(self.columns.xs[row.from]);
+            xs.push(self.columns.xs[row.from]);
         }
-        stops.sort_unstable();
-        stops
+        xs.sort_unstable();
+        xs
     }
 
     /// Returns the place of the message's label, if it is written.
@@ -259,15 +275,13 @@ impl Painter<'_, '_> {
         Some(Rect { y: line.y, ..written })
     }
 
-    /// Writes a message's status ahead of its arrow, if there is room. Behind its sender, `in flight`
-    /// would seem to be about another message.
+    /// Writes a status such as `in flight` on the side to which the arrow points, if there is room.
+    /// On the other side, it would seem to be about another message.
     fn draw_status(&mut self, line: &Line) {
         let row = &self.sequence.rows[line.index];
         let status = status(row);
         let sides = self.stretches_beside(line.index);
-        // A stretch to the right of the arrow is left-aligned, so this keeps those that it points
-        // at.
-        let mut ahead = sides.iter().filter(|side| side.is_left_aligned == goes_right(row));
+        let mut ahead = sides.iter().filter(|side| side.is_right_of_arrow() == goes_right(row));
         if let Some(place) = ahead.find_map(|side| side.place_beside(status.len() as u16)) {
             self.put_padded(place.x, line.y, status, StyleRole::Muted);
         }
@@ -310,8 +324,8 @@ impl Painter<'_, '_> {
 fn status(row: &Row) -> &'static str {
     match row.ends() {
         [End { leg: Leg::Leaves(_), .. }] => "",
-        [End { fate: Delivery::InFlight, .. }] => "in flight",
-        [End { fate: Delivery::Held, .. }] => "held",
+        [End { delivery: Delivery::InFlight, .. }] => "in flight",
+        [End { delivery: Delivery::Held, .. }] => "held",
         _ => "",
     }
 }

@@ -9,9 +9,9 @@ use std::ops::Range;
 use super::label::{Place, Position};
 use super::{HEADING_ROWS, NOW, Options, Painter, Row, Sequence, Shape, Spacing};
 
-/// The fewest lines of which one is spent on counting the hidden rows.
+/// A diagram with fewer lines than this does not spend any on counting its hidden rows.
 const HINTS_FROM_LINES: usize = 10;
-/// Up to this many rows get two blank lines between them.
+/// A diagram with at most this many rows may have two blank lines between them, instead of one.
 const FEW_ROWS: usize = 6;
 
 pub(super) struct Lines {
@@ -73,10 +73,9 @@ impl Lines {
         let mut lines = Vec::new();
         for index in visible {
             if heights[index] > 0 {
-                // At most one blank line separates the first row from the headings.
-                let gap = if lines.is_empty() { blanks.gap.min(1) } else { blanks.gap };
-                let extra = usize::from(blanks.has_extra_above(index, rows, &heights));
-                next_y += (gap + extra + heights[index]) as u16;
+                let is_top_row = lines.is_empty();
+                let blank_count = blanks.above(index, is_top_row, rows, &heights);
+                next_y += (blank_count + heights[index]) as u16;
             }
             lines.push(Line { index, y: next_y - 1, label: labels[index] });
         }
@@ -126,7 +125,8 @@ impl Hint {
 }
 
 fn row_height(painter: &Painter<'_, '_>, row: &Row, label: Option<Place>) -> usize {
-    // A note that has to go to the left of its lifeline would cover the arrow.
+    // A note shares the previous row's line only if it fits to the right of its lifeline. On the
+    // left, it would cover that row's arrow.
     if row.spacing == Spacing::SameLine && painter.note_fits_right(row) {
         0
     } else if label.is_some_and(|label| label.position == Position::Above) {
@@ -193,15 +193,17 @@ fn count_with_own_line(heights: &[usize]) -> usize {
     heights.iter().filter(|height| **height > 0).count()
 }
 
-/// How the spare lines are shared out between the rows.
-struct BlankLines {
-    spare: usize,
-    /// The blank lines above every row.
-    gap: usize,
-    /// With too few lines for a gap, whether each new group of rows gets one above it.
-    separates_groups: bool,
-    /// With too few lines for a gap and no groups, whether the latest rows get them.
-    separates_latest: bool,
+/// Where the spare lines go.
+#[derive(Clone, Copy)]
+enum BlankLines {
+    /// This many above every row.
+    AboveEveryRow(usize),
+    /// One above each of the last rows, as far as this many spare lines allow.
+    AboveLastRows { spare: usize },
+    /// One above each row that begins a new group, which is one with `Spacing::Apart`.
+    BetweenGroups,
+    /// The rows follow each other directly.
+    Nowhere,
 }
 
 impl BlankLines {
@@ -222,21 +224,36 @@ impl BlankLines {
         let shows_all = visible.len() == rows.len();
         let spare = if shows_all { room.saturating_sub(used + reserved) } else { 0 };
 
-        let gap_max = if expected <= FEW_ROWS || options.fills { 2 } else { 1 };
+        let gap_max = if expected <= FEW_ROWS || options.is_whole_page { 2 } else { 1 };
         let gap = (spare / expected).min(gap_max);
+        if gap > 0 {
+            return BlankLines::AboveEveryRow(gap);
+        }
+
+        // There are too few spare lines for every row to get one.
         let group_breaks = rows.iter().skip(1).filter(|row| row.spacing == Spacing::Apart).count();
-        BlankLines {
-            spare,
-            gap,
-            separates_groups: gap == 0 && group_breaks <= spare,
-            separates_latest: gap == 0 && group_breaks == 0 && reserved == 0 && options.fills,
+        if options.is_whole_page && group_breaks == 0 && reserved == 0 {
+            BlankLines::AboveLastRows { spare }
+        } else if group_breaks <= spare {
+            BlankLines::BetweenGroups
+        } else {
+            BlankLines::Nowhere
         }
     }
 
-    /// Returns whether a row has a blank line above it although there is no `gap`.
-    fn has_extra_above(&self, index: usize, rows: &[Row], heights: &[usize]) -> bool {
-        let starts_group = index > 0 && rows[index].spacing == Spacing::Apart;
-        (self.separates_groups && starts_group)
-            || (self.separates_latest && count_with_own_line(&heights[index..]) < self.spare)
+    /// Returns the number of blank lines above the row at `index`.
+    fn above(self, index: usize, is_top_row: bool, rows: &[Row], heights: &[usize]) -> usize {
+        match self {
+            // One blank line is enough below the headings.
+            BlankLines::AboveEveryRow(_) if is_top_row => 1,
+            BlankLines::AboveEveryRow(gap) => gap,
+            BlankLines::AboveLastRows { spare } => {
+                usize::from(count_with_own_line(&heights[index..]) < spare)
+            }
+            BlankLines::BetweenGroups => {
+                usize::from(index > 0 && rows[index].spacing == Spacing::Apart)
+            }
+            BlankLines::Nowhere => 0,
+        }
     }
 }

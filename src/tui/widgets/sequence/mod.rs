@@ -139,7 +139,7 @@ pub(crate) enum Shape {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct End {
     pub to: usize,
-    pub fate: Delivery,
+    pub delivery: Delivery,
     pub leg: Leg,
 }
 
@@ -218,7 +218,7 @@ pub(crate) struct Options {
     /// Whether to say how many rows there is no room for.
     pub counts_hidden: bool,
     /// Whether the diagram is the whole page, and so is centred and grows with it.
-    pub fills: bool,
+    pub is_whole_page: bool,
 }
 
 impl Default for Options {
@@ -231,7 +231,7 @@ impl Default for Options {
             margins: NoteMargins { left: 0, right: 0 },
             has_captions: false,
             counts_hidden: true,
-            fills: false,
+            is_whole_page: false,
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Turns events into the rows of a sequence diagram. A broadcast becomes one row, and a late message
 //! becomes two.
 //!
-//! A message is drawn where it arrived, because that decides what its receiver does. That would
-//! hide its lateness, so a late one also gets a row where it was sent.
+//! A message is drawn at the time of its arrival, which is when its receiver acts on it. One row
+//! cannot show a delay, so a late message also gets a row at the time it was sent.
 //!
 //! The two rows are joined by a *track*, a dotted line beside the receiver's lifeline. A row's
 //! `Leg` says which of the two it is, and has the track's number.
@@ -73,7 +73,10 @@ fn split_late_messages(entries: &[Entry]) -> Vec<ArrangedRow> {
         // The departure has no entry of its own, so it takes the emphasis of the first entry after
         // it. It is never shown as selected.
         let next = entries.iter().map(|entry| &entry.row).find(|other| other.at > sent);
-        let emphasis = next.unwrap_or(row).emphasis.min(Emphasis::New);
+        let emphasis = match next.unwrap_or(row).emphasis {
+            Emphasis::Past => Emphasis::Past,
+            Emphasis::New | Emphasis::Selected => Emphasis::New,
+        };
         for &end in row.ends() {
             track += 1;
             let leaves = Shape::Arrow(vec![End { leg: Leg::Leaves(track), ..end }]);
@@ -92,17 +95,30 @@ fn split_late_messages(entries: &[Entry]) -> Vec<ArrangedRow> {
 /// Returns whether something that matters happened while a message was in flight, so that a single
 /// row would show it being sent too late. `earlier` has the entries before its arrival.
 ///
-/// For a delayed message, almost any entry matters. For any other message, only a state change of
-/// its sender does, or a timeout at its sender or a receiver.
+/// For a delayed message, any entry matters, except the other copies of its own broadcast.
 fn is_late(message: &Row, sent: u32, is_delayed: bool, earlier: &[Entry]) -> bool {
     let mut while_in_flight = earlier.iter().rev().take_while(|entry| entry.row.at > sent);
-    while_in_flight.any(|Entry { row, timing }| match timing {
-        // Other copies of a broadcast are no reason by themselves.
-        Timing::Message { .. } => is_delayed && !is_same_broadcast(row, message),
-        Timing::StateChange => is_delayed || row.from == message.from,
-        Timing::Timeout => is_delayed || row.from == message.from || message.is_sent_to(row.from),
-        Timing::Other => is_delayed,
-    })
+    if is_delayed {
+        while_in_flight.any(|entry| !is_copy_of(entry, message))
+    } else {
+        while_in_flight.any(|entry| interrupts(entry, message))
+    }
+}
+
+/// Returns whether an entry is the same broadcast as `message`, arriving at another receiver.
+fn is_copy_of(entry: &Entry, message: &Row) -> bool {
+    matches!(entry.timing, Timing::Message { .. }) && is_same_broadcast(&entry.row, message)
+}
+
+/// Returns whether an entry matters even to a message of normal speed. For example, n1 sends a
+/// message and crashes before it arrives. A single row would show n1 sending after its crash.
+fn interrupts(entry: &Entry, message: &Row) -> bool {
+    let lifeline = entry.row.from;
+    match entry.timing {
+        Timing::StateChange => lifeline == message.from,
+        Timing::Timeout => lifeline == message.from || message.is_sent_to(lifeline),
+        Timing::Message { .. } | Timing::Other => false,
+    }
 }
 
 /// Merges consecutive copies of a broadcast into one row with several ends.
@@ -138,7 +154,7 @@ fn is_same_broadcast(one: &Row, other: &Row) -> bool {
 fn can_share_row(row: &Row) -> bool {
     !row.ends().is_empty()
         && row.ends().iter().all(|end| match end.leg {
-            Leg::Whole => matches!(end.fate, Delivery::Delivered | Delivery::Lost(_)),
+            Leg::Whole => matches!(end.delivery, Delivery::Delivered | Delivery::Lost(_)),
             Leg::Leaves(_) => true,
             Leg::Lands(_) => false,
         })

@@ -8,8 +8,8 @@ use super::*;
 use crate::sim::rng::mix;
 use crate::tui::widgets::theme::Theme;
 
-fn arrow(at: u32, (from, to): (usize, usize), fate: Delivery, text: &str) -> Row {
-    Row::new(at, from, Shape::Arrow(vec![End { to, fate, leg: Leg::Whole }]), text.to_owned())
+fn arrow(at: u32, (from, to): (usize, usize), delivery: Delivery, text: &str) -> Row {
+    Row::new(at, from, Shape::Arrow(vec![End { to, delivery, leg: Leg::Whole }]), text.to_owned())
 }
 
 fn of(count: usize, entries: &[Entry]) -> Sequence {

@@ -52,6 +52,15 @@ pub(crate) struct CardPlaces {
     pub lines: Vec<Rect>,
 }
 
+/// The border that shows a card's epoch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EpochBorder {
+    Top,
+    /// The top border has no room for it.
+    Bottom,
+    NoEpoch,
+}
+
 impl Card {
     pub fn new(name: impl Into<String>, size: Size) -> Card {
         Card {
@@ -123,44 +132,62 @@ impl Card {
 
         let (border, border_style) = self.border;
         canvas.draw_box(frame, border, border_style);
-        let inner_row = |y: u16| Rect::new(frame.x + 1, y, frame.width - 2, 1);
-        let epoch_fits_top = self.draw_top_border(inner_row(frame.y), &mut places, canvas);
+        let top_edge = between_sides(frame, frame.y);
+        let epoch_border = self.draw_top_border(top_edge, &mut places, canvas);
+        places.lines = self.draw_lines(frame, canvas);
 
+        // The bottom border is filled from the right: the fault, the tags, and then the footer.
+        let mut free = between_sides(frame, frame.bottom() - 1);
+        places.fault = self.draw_fault(&mut free, epoch_border, canvas);
+        places.tags = self.draw_tags(&mut free, canvas);
+        self.draw_footer(free, epoch_border, &mut places, canvas);
+        places
+    }
+
+    /// Draws the lines that fit between the top and the bottom border, and returns their places.
+    fn draw_lines(&self, frame: Rect, canvas: &mut Canvas<'_>) -> Vec<Rect> {
+        let mut places = Vec::new();
         for (line, y) in self.lines.iter().zip(frame.y + 1..frame.bottom() - 1) {
-            // A line may take the blank before the right border, and then the one after the left.
-            let mut row = inner_row(y);
+            // Leave a blank after the left border, unless the line needs the whole width.
+            let mut row = between_sides(frame, y);
             if width(line) < row.width.into() {
                 row.x += 1;
                 row.width -= 1;
             }
             canvas.line(row, line);
-            places.lines.push(row);
+            places.push(row);
         }
-
-        // The bottom border is filled from the right: the fault, the tags, and then the footer.
-        let mut free = inner_row(frame.bottom() - 1);
-
-        // If the epoch did not fit at the top, prefer a wording of the fault that leaves room for
-        // it here: a blank on each side of both texts, and one cell of border between them.
-        let epoch_room = if epoch_fits_top { 0 } else { self.epoch.width() + 5 };
-        let room = usize::from(free.width);
-        if let Some(fault) = self.fitting_fault(epoch_room, room).or(self.fitting_fault(0, room)) {
-            let text = [(StyleRole::Active, fault.clone())];
-            places.fault = put_in_border(&text, free, Side::Right, canvas);
-            free.width = places.fault.x.saturating_sub(free.x + 1);
-        }
-        places.tags = self.draw_tags(&mut free, canvas);
-        self.draw_footer(free, epoch_fits_top, &mut places, canvas);
         places
     }
 
-    /// Draws the name, the role and the epoch. Returns false if there is an epoch that did not fit.
+    /// Draws the fault at the right of `free`, which it narrows. Returns its place, which is empty
+    /// if no wording fits.
+    fn draw_fault(&self, free: &mut Rect, epoch: EpochBorder, canvas: &mut Canvas<'_>) -> Rect {
+        // Prefer a wording that leaves room for the epoch, if that shares this border: a blank on
+        // each side of both texts, and one cell of border between them.
+        let epoch_room = match epoch {
+            EpochBorder::Bottom => self.epoch.width() + 5,
+            EpochBorder::Top | EpochBorder::NoEpoch => 0,
+        };
+        let room = usize::from(free.width);
+        let Some(fault) = self.fitting_fault(epoch_room, room).or(self.fitting_fault(0, room))
+        else {
+            return Rect::default();
+        };
+
+        let text = [(StyleRole::Active, fault.clone())];
+        let place = put_in_border(&text, *free, Side::Right, canvas);
+        free.width = place.x.saturating_sub(free.x + 1);
+        place
+    }
+
+    /// Draws the name, the role and, if it fits, the epoch. Returns where the epoch goes.
     fn draw_top_border(
         &self,
         edge: Rect,
         places: &mut CardPlaces,
         canvas: &mut Canvas<'_>,
-    ) -> bool {
+    ) -> EpochBorder {
         let room = usize::from(edge.width);
         let title = self.title(room);
         let title_place = put_in_border(&title, edge, Side::Left, canvas);
@@ -172,14 +199,14 @@ impl Card {
         };
 
         if self.epoch.is_empty() {
-            return true;
+            return EpochBorder::NoEpoch;
         }
         // The two texts need a blank before, between and after them.
-        let epoch_fits = width(&title) + self.epoch.width() + 3 <= room;
-        if epoch_fits {
-            put_in_border(&[(StyleRole::Muted, self.epoch.clone())], edge, Side::Right, canvas);
+        if width(&title) + self.epoch.width() + 3 > room {
+            return EpochBorder::Bottom;
         }
-        epoch_fits
+        put_in_border(&[(StyleRole::Muted, self.epoch.clone())], edge, Side::Right, canvas);
+        EpochBorder::Top
     }
 
     /// Draws the tags at the right of `free`, which it narrows. Returns the place of each tag, which
@@ -196,12 +223,12 @@ impl Card {
         places
     }
 
-    /// Fills the left of the bottom border. Lines that did not fit have priority, then an epoch that
-    /// did not, and then the zone.
+    /// Fills the left of the bottom border with the first of these that the card has: lines that
+    /// did not fit inside it, an epoch that did not fit at the top, or its zone.
     fn draw_footer(
         &self,
         free: Rect,
-        epoch_fits_top: bool,
+        epoch: EpochBorder,
         places: &mut CardPlaces,
         canvas: &mut Canvas<'_>,
     ) {
@@ -223,7 +250,7 @@ impl Card {
 
         let footer = if !hidden_lines.is_empty() {
             [(StyleRole::Muted, format!("+{}", hidden_lines.len()))]
-        } else if !epoch_fits_top {
+        } else if epoch == EpochBorder::Bottom {
             [(StyleRole::Muted, self.epoch.clone())]
         } else {
             [(StyleRole::Border, self.zone.clone())]
@@ -259,6 +286,11 @@ impl Card {
         canvas.line(area, &row);
         CardPlaces { frame: area, ..CardPlaces::default() }
     }
+}
+
+/// Returns the part of the screen row `y` that is between a frame's left and right borders.
+const fn between_sides(frame: Rect, y: u16) -> Rect {
+    Rect::new(frame.x + 1, y, frame.width - 2, 1)
 }
 
 /// Appends text after two spaces, unless it is empty or would make the row wider than `room`.

@@ -6,27 +6,39 @@ use ratatui::layout::{Position, Rect};
 
 use crate::tui::widgets::canvas::Canvas;
 
-/// The costs by which `path` compares routes for a line. A dot is *blocked* if it is inside a third
-/// card (one at neither end of the line) or another group's wall, and *grazing* if it is just above
-/// or below a third card.
+/// What a line pays for passing through a third card, which is one at neither of its ends, or
+/// through the inside of a wall that surrounds neither end. `path` chooses the cheapest route.
 const BLOCKED_COST: usize = 12;
+/// What a line pays for passing directly above or below a third card.
 const GRAZING_COST: usize = 1;
-/// A line leaves a port only for a card that is more than this many columns to its right.
+/// A line starts at a `Port`, instead of at its whole card, only if the other card is more than
+/// this many columns to the right.
 const PORT_CLEARANCE: u16 = 4;
 
-/// What a cell is used for. Each layer may be drawn over those before it.
+/// What a cell is used for, from the least important use to the most. Drawing code compares layers:
+/// `layer <= Layer::Line` means that a cell is free or has only a line, so a label may cover it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Layer {
     Free,
     /// A line, which a label may cover if it has no better place.
     Line,
-    /// A frame around a group, or anything else that a mark may cover but a line may not.
+    /// A frame around a group, or anything else that a line must not cover. A *mark*, the glyph of
+    /// a moving message, may still pass over it.
     Fence,
     /// The wall of a partition, or one across a single link.
     Wall,
     /// A message's label or mark.
     Text,
     Card,
+}
+
+/// How lines deal with the cards in their way.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Routing {
+    /// Lines do not bend. This is for a large cluster, which has too many cards to avoid.
+    Straight,
+    /// Lines avoid cards, mostly by bending towards this place in the middle of the stage.
+    Bending { middle: Rect },
 }
 
 #[derive(Debug)]
@@ -37,9 +49,7 @@ pub(super) struct Ground {
     pub ports: Vec<Port>,
     pub enclosures: Vec<Enclosure>,
     pub cuts: Vec<CutPlace>,
-    /// The place towards which lines bend to avoid cards. It is `None` for a large cluster, which
-    /// has too many to avoid.
-    pub middle: Option<Rect>,
+    pub routing: Routing,
     pub is_grid: bool,
     /// The labels and arrowheads drawn so far, each with the index of its packet.
     pub packet_places: Vec<(usize, Rect)>,
@@ -94,7 +104,7 @@ impl Ground {
             ports: Vec::new(),
             enclosures: Vec::new(),
             cuts: Vec::new(),
-            middle: None,
+            routing: Routing::Straight,
             is_grid: false,
             packet_places: Vec::new(),
             gate_labels: Vec::new(),
@@ -108,7 +118,7 @@ impl Ground {
     }
 
     /// Returns the ground of a picture that is already drawn, in which only blank cells are free. A
-    /// *mark*, the glyph of a moving message, may pass over what is there, except for the `frames`.
+    /// mark may pass over the picture, except for the `frames`.
     pub fn around_text(area: Rect, frames: Vec<Rect>, canvas: &Canvas<'_>) -> Ground {
         let mut ground = Ground::new(area, frames);
         for row in area.rows() {

@@ -13,9 +13,9 @@ use super::ground::{Ground, Layer};
 use super::traffic::Trip;
 use crate::tui::widgets::canvas::Canvas;
 
-/// The points along an arrow that are tried for its label, as shares of its length. Each costs its
-/// index.
-const STOPS: [f32; 7] = [0.5, 0.62, 0.38, 0.74, 0.26, 0.86, 0.14];
+/// The points along an arrow that are tried for its label, as fractions of its length. The middle
+/// is best, so each point costs 1 more than the one before it.
+const ANCHORS: [f32; 7] = [0.5, 0.62, 0.38, 0.74, 0.26, 0.86, 0.14];
 /// The number of places along its way at which a moving label's sides are compared.
 const SAMPLES: usize = 6;
 /// On a grid, a label may hide most of its arrow if this many cells stay visible.
@@ -71,10 +71,15 @@ pub(super) fn draw(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>
 /// Labels an arrow although another arrow already shows the same text. The label is optional, so it
 /// is drawn only if there is a good place on the arrow itself.
 pub(super) fn repeat(trip: &Trip<'_>, ground: &mut Ground, canvas: &mut Canvas<'_>) {
-    // A cost below `BESIDE_COST` rules out every place beside the arrow. Above a horizontal arrow,
-    // a label is as clear as on it, so the first three `STOPS` are allowed there too.
     let is_horizontal = trip.path.cell(0).y == trip.path.cell(trip.end).y;
-    let cost_max = if is_horizontal { BESIDE_COST + 2 } else { BESIDE_COST - 1 };
+    let cost_max = if is_horizontal {
+        // A label next to a horizontal arrow is as clear as one on it, so also accept a place
+        // beside one of the first three `ANCHORS`.
+        BESIDE_COST + 2
+    } else {
+        // Rule out every place beside the arrow.
+        BESIDE_COST - 1
+    };
     for label in &trip.packet.labels {
         if let Some(candidate) = on_arrow(trip, width(label, canvas), ground)
             && candidate.cost <= cost_max
@@ -153,7 +158,7 @@ fn on_arrow(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<Candidate> {
     arrow.dedup();
 
     let mut best: Option<Candidate> = None;
-    for (rank, share) in STOPS.into_iter().enumerate() {
+    for (rank, share) in ANCHORS.into_iter().enumerate() {
         let index = (trip.end as f32 * share).round() as usize;
         for side in [Side::Over, Side::Right, Side::Left, Side::Above, Side::Below] {
             let base_cost = if side == Side::Over { rank } else { rank + BESIDE_COST };
@@ -209,10 +214,12 @@ fn is_free(place: Rect, ground: &Ground) -> bool {
         && may_touch(Position::new(place.right(), place.y), ground)
 }
 
+/// Returns whether a label would cover nothing that is more important than `layer`.
 fn covers_at_most(place: Rect, layer: Layer, ground: &Ground) -> bool {
     (place.x..place.right()).all(|x| ground.layer(Position::new(x, place.y)) <= layer)
 }
 
+/// Returns whether a label may end directly next to this cell.
 fn may_touch(at: Position, ground: &Ground) -> bool {
     match ground.layer(at) {
         Layer::Text => false,

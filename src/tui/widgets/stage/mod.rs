@@ -1,12 +1,16 @@
 //! The *stage*: a picture of a small cluster, with a box for each node and arrows for messages.
 //!
-//! A box is a `Card`, and its place is its *seat*. A message is a `Packet`. A `Fence` is a line
-//! around some cards, such as the wall of a partition. The input is plain data, so the lab
-//! (`overview::cluster`) and lessons (`cast::cards`) each fill in a `Stage`. Service graphs and large
-//! clusters have their own code.
+//! The input is plain data, so the lab (`overview::cluster`) and lessons (`cast::cards`) each fill
+//! in a `Stage`. Service graphs and large clusters have their own code.
 //!
-//! `ring` or `grid` seats the cards. `path` finds the way between two of them, and `traffic` draws
-//! messages on it in Braille `dots`, with `labels`. `ground` records what each cell is used for.
+//! Drawing takes two steps. First `Stage::ring`, `triangle`, `grid` or `rows` chooses a *seat* for
+//! each `Card`: the rectangle in which that box goes. Then `Stage::draw` draws:
+//!
+//! 1. each `Fence`, a line around some cards such as the wall of a partition (`outline`, `fence`);
+//! 2. the cards (`card`);
+//! 3. each message, a `Packet`, along a path of Braille dots (`traffic`, `path`, `labels`).
+//!
+//! Throughout, `ground` records what each cell is used for.
 
 mod card;
 mod dots;
@@ -24,7 +28,7 @@ mod traffic;
 pub(crate) use card::{Card, CardPlaces};
 pub(crate) use fence::{Cut, Fence, FenceKind};
 pub(crate) use grid::Seat;
-use ground::{Ground, Port};
+use ground::{Ground, Port, Routing};
 use ratatui::layout::{Rect, Size};
 pub(crate) use traffic::{ARROW_MARK, Colours, Delivery, FORGED_MARK, Loss, Packet, mark};
 
@@ -142,7 +146,7 @@ impl Stage {
     pub fn draw(&self, seating: &Seating, canvas: &mut Canvas<'_>) -> Drawing {
         let frames = ring::grown(seating, &self.cards);
         let mut ground = Ground::new(seating.area, frames.clone());
-        ground.middle = Some(seating.middle);
+        ground.routing = Routing::Bending { middle: seating.middle };
         ground.is_grid = seating.is_grid;
         for &(card, line) in &self.ports {
             let border_rows = u16::from(!self.cards[card].is_bare);

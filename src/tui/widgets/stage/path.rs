@@ -10,22 +10,25 @@
 
 use ratatui::layout::{Position, Rect};
 
-use super::ground::Ground;
+use super::ground::{Ground, Routing};
 
 /// How far a path may bend, as shares of the distance from its midpoint to the stage's middle.
 const BENDS: [f32; 4] = [0.5, 1.0, 1.5, 2.0];
-/// The length in dots below which a path is hard to follow.
+/// A path with fewer dots than this is too short to show a message moving along it.
 const LENGTH_MIN: usize = 22;
 /// The same for a horizontal or vertical arrow.
 const STRAIGHT_ARROW_LENGTH_MIN: usize = 4;
 /// The cost of each dot by which a path is too short.
 const TOO_SHORT_COST: usize = 2;
-/// The cost of each place that a curve is down the list of candidates.
+/// The candidate curves are listed best first. Each costs this much more than the one before it.
 const RANK_COST: usize = 3;
 /// The distance in dots between two paths that run side by side.
 const LANE_WIDTH: f32 = 5.0;
 /// The lane of a path that is not moved sideways.
 pub(super) const MIDDLE_LANE: f32 = 0.0;
+/// The lanes next to the middle one. For a horizontal line, they are one row away.
+const LANE_ABOVE: f32 = -1.0;
+const LANE_BELOW: f32 = 1.0;
 /// The height of a cell, in dots.
 const ROW_DOTS: f32 = 4.0;
 /// The direction at a dot is measured between the dots this far before and after it.
@@ -42,7 +45,7 @@ pub(super) fn cell((x, y): Dot) -> Position {
 /// What a path is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// A link, or the way of a moving message, which must be long enough to follow.
+    /// A link, or the route of a moving message. It must be long enough for the eye to follow.
     Line,
     /// An arrow that is drawn all at once, and so may be short.
     Arrow,
@@ -72,9 +75,9 @@ impl Path {
         let search =
             Search { ground, cards: [start.card, end.card], start: start.target, end: end.target };
 
-        let mut dots = match ground.middle {
-            Some(middle) => search.cheapest_dots(centre(middle), lane, purpose),
-            None => search.straight_dots(lane),
+        let mut dots = match ground.routing {
+            Routing::Bending { middle } => search.cheapest_dots(centre(middle), lane, purpose),
+            Routing::Straight => search.straight_dots(lane),
         };
         if dots.is_empty() {
             return None;
@@ -172,15 +175,13 @@ impl Search<'_> {
 
     /// Returns a straight line, for a large cluster in which lines do not bend.
     fn straight_dots(&self, lane: f32) -> Vec<Dot> {
-        // A horizontal line moves up or down a row, or it would run through the nodes between its ends.
-        let lane = if !self.has_card_between() {
-            lane
-        } else if lane > 0.0 {
-            1.0
-        } else {
-            -1.0
-        };
-        self.dots_between_cards(Curve::straight(self.start, self.end).in_lane(lane))
+        let line = Curve::straight(self.start, self.end);
+        if !self.has_card_between() {
+            return self.dots_between_cards(line.in_lane(lane));
+        }
+        // Move the line up or down a row, so that it does not run through the cards between.
+        let clear_lane = if lane > MIDDLE_LANE { LANE_BELOW } else { LANE_ABOVE };
+        self.dots_between_cards(line.in_lane(clear_lane))
     }
 
     /// Returns whether the two ends are in one row, with a third card between them.

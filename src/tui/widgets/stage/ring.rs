@@ -132,8 +132,8 @@ impl Side {
         Side { reserved, inset: INSET }
     }
 
-    /// Returns the columns that this side wants beyond those reserved, if `columns` are divided into
-    /// `shares`.
+    /// Returns how many columns this side wants in addition to `reserved`. Its ideal margin is
+    /// `inset` times the distance between two cards, which is `columns / shares`.
     fn wanted(self, columns: u16, shares: f32) -> u16 {
         let ideal = f32::from(columns) * self.inset / shares;
         (ideal as u16).saturating_sub(self.reserved)

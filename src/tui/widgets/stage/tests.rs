@@ -32,7 +32,7 @@ fn packet(from: usize, to: usize, label: &str) -> Packet {
         names: Vec::new(),
         mark: '●',
         colours: Colours { line: StyleRole::Text, label: StyleRole::Title },
-        fate: Delivery::Delivered,
+        delivery: Delivery::Delivered,
         progress: 0.5,
         is_whole: false,
     }
@@ -154,7 +154,7 @@ fn an_arrow_joins_its_two_cards_and_meets_no_third() {
 fn a_lost_message_dies_where_it_was_lost() {
     let (area, size) = RINGS[2];
     let cross = |loss: Loss, fences: Vec<Fence>| {
-        let lost = Packet { fate: Delivery::Lost(loss), progress: 1.0, ..packet(4, 2, "ping") };
+        let lost = Packet { delivery: Delivery::Lost(loss), progress: 1.0, ..packet(4, 2, "ping") };
         let picture = Picture::of(&Stage { packets: vec![lost], fences, ..cluster(5, size) }, area);
         let [at] = picture.find("╳")[..] else { panic!("{}", picture.text()) };
         let is_in_wall = picture.drawing.walls.iter().any(|it| it.contains(at));

@@ -45,7 +45,7 @@ pub(crate) struct Packet {
     /// What a legend calls its mark, longest first. There are none if a caption describes it.
     pub names: Vec<String>,
     pub colours: Colours,
-    pub fate: Delivery,
+    pub delivery: Delivery,
     /// How far it has travelled, from 0 to 1. A lost message reaches 1 where it is lost.
     pub progress: f32,
     /// Whether to draw its whole way as an arrow.
@@ -158,7 +158,7 @@ fn draw_labels(trips: &[Trip<'_>], ground: &mut Ground, canvas: &mut Canvas<'_>)
     // first, and then longer paths. Growing arrows are not sorted by length.
     by_priority.sort_by_cached_key(|trip| {
         let first_of_group = trips.iter().find(|other| trip.can_share_label(other)).unwrap_or(trip);
-        let is_lost = trip.packet.fate != Delivery::Delivered;
+        let is_lost = trip.packet.delivery != Delivery::Delivered;
         let length = if trip.packet.is_growing_arrow() { 0 } else { trip.end };
         (first_of_group.index, is_lost, Reverse(length))
     });
@@ -209,7 +209,7 @@ impl<'a> Trip<'a> {
         let lane = lane(packets, index, ground);
         let path = Path::between(ground, (packet.from, packet.to), lane, purpose)?;
 
-        let end = match packet.fate {
+        let end = match packet.delivery {
             Delivery::Delivered | Delivery::Lost(Loss::AtReceiver) => path.dots.len() - 1,
             Delivery::Lost(Loss::AtSender) => path.index_at(STUB_SHARE_MAX).min(STUB),
             Delivery::Lost(Loss::OnTheWay) => path.index_at(LOST_AT_SHARE),
@@ -269,7 +269,7 @@ impl<'a> Trip<'a> {
     fn draw_end(&self, ground: &mut Ground, canvas: &mut Canvas<'_>) {
         let at = self.path.cell(self.end);
         ground.packet_places.push((self.index, Rect::new(at.x, at.y, 1, 1)));
-        let symbol = match self.packet.fate {
+        let symbol = match self.packet.delivery {
             Delivery::Lost(_) if self.is_still() => CROSS,
             Delivery::Delivered if self.packet.is_whole => {
                 self.symbol(self.path.arrowhead(), Layer::Wall)

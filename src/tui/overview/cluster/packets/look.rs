@@ -268,7 +268,7 @@ impl Visible {
             mark: message.mark(frame),
             names: message.legend_names(names),
             colours: message.colours(),
-            fate: message.outcome(frame),
+            delivery: message.outcome(frame),
             progress,
             is_whole,
         })
