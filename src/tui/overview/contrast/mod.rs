@@ -18,7 +18,7 @@ use super::wordings::put_fitting;
 use super::{Controls, RowAllocator, footer, header, inside_margins, lane_chart, request_totals};
 use crate::english;
 use crate::lab::Names;
-use crate::lab::assessment::{Assessment, State};
+use crate::lab::assessment::{AssessedFault, Assessment, State};
 use crate::lab::text::fault_descriptions::names;
 use crate::narration::walkthrough::{Moment, Outcome, Verdict, wording};
 use crate::sim::FaultId;
@@ -156,7 +156,7 @@ impl Side {
     ) {
         let mut area = rows.top(CAPTION_ROWS);
         let caption = self.caption(summary);
-        if let Some(note) = self.shift.and_then(|shift| shift.wordings(summary)) {
+        if let Some(note) = self.shift.and_then(|difference| difference.wordings(summary)) {
             put_fitting(canvas, (area.x, area.y), note, StyleRole::Active);
 
             // Move the caption down below the note. If the caption needs all its rows, the picture
@@ -185,7 +185,8 @@ impl Side {
         format!("{preposition} {time}: {}", english::sentence(&wording::sentence(session, event)))
     }
 
-    /// Draws the word for the present state, unless that is a violation from before the fault.
+    /// Draws the word for the run's present state. Draws nothing if the run was already unsafe
+    /// before the fault.
     fn draw_present_state(&self, summary: &RunSummary<'_>, row: Rect, canvas: &mut Canvas<'_>) {
         if let State::Unsafe(finding) = summary.assessment.state
             && finding.at < summary.since
@@ -227,22 +228,41 @@ impl FaultDifference {
 fn comparison_word(assessment: &Assessment<'_>) -> Option<StyledWord> {
     let fault = assessment.fault()?;
     let verdict = Verdict::of(assessment, None)?;
-    // A gray failure usually passes health checks, so a monitor that notices one is an achievement.
-    let is_detected =
-        fault.is_gray() && fault.healed.is_none() && fault.noticed_by_monitor().is_some();
-    let achievement = match verdict.outcome {
-        Outcome::Unsafe(_) => return verdict_word(assessment, verdict),
-        Outcome::Unblocked => "UNLOCKED",
-        // The fault is still doing harm, but the monitor has noticed it.
-        outcome if is_detected && !outcome.is_calm() => "DETECTED",
-        // That a Byzantine node was exposed matters less than that it has done no harm.
-        Outcome::Tolerated | Outcome::Delayed
-            if assessment.state == State::Exposed && verdict.caveat.is_none() =>
-        {
-            "TOLERATED"
-        }
-        _ => return verdict_word(assessment, verdict),
-    };
-    // Headlines use the `Leader` style for good news.
-    Some(StyledWord { text: achievement, style: StyleRole::Leader })
+    match achievement(assessment, fault, verdict) {
+        // Headlines use the `Leader` style for good news.
+        Some(text) => Some(StyledWord { text, style: StyleRole::Leader }),
+        None => verdict_word(assessment, verdict),
+    }
+}
+
+/// Returns the word for what a run has achieved against `fault`, if the usual word would hide it.
+fn achievement(
+    assessment: &Assessment<'_>,
+    fault: &AssessedFault,
+    verdict: Verdict<'_>,
+) -> Option<&'static str> {
+    // Nothing outweighs a safety violation.
+    if matches!(verdict.outcome, Outcome::Unsafe(_)) {
+        return None;
+    }
+    // The coordinator has crashed, but no participant is left holding locks.
+    if matches!(verdict.outcome, Outcome::Unblocked) {
+        return Some("UNLOCKED");
+    }
+
+    // A gray failure usually passes health checks, so a monitor that notices one is an achievement
+    // even while the harm goes on.
+    let is_harm_ongoing = !verdict.outcome.is_calm();
+    let is_active_gray_failure = fault.is_gray() && fault.healed.is_none();
+    if is_harm_ongoing && is_active_gray_failure && fault.noticed_by_monitor().is_some() {
+        return Some("DETECTED");
+    }
+
+    // `Exposed` means that a correct node has proof against a Byzantine node. If no request has
+    // failed, that is the more important news.
+    let has_no_failures = matches!(verdict.outcome, Outcome::Tolerated | Outcome::Delayed);
+    if has_no_failures && assessment.state == State::Exposed && verdict.caveat.is_none() {
+        return Some("TOLERATED");
+    }
+    None
 }

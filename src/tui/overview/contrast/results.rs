@@ -11,7 +11,7 @@ use crate::narration::walkthrough::{Outcome, Reading, Verdict, wording};
 use crate::oracles::client_harm::Harm;
 
 /// Minimum number of additional failed or slow requests that counts as the price of a defence.
-const PRICE_MIN: u64 = 10;
+const INCREASE_MIN: u64 = 10;
 
 /// The harm to clients that a defence adds or fails to prevent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,13 +26,13 @@ impl Drawback {
     /// Compares the requests of the runs with and without the defence.
     fn of(with: Counts, without: Counts) -> Option<Drawback> {
         let slow_or_failed = |counts: Counts| u64::from(counts.slow + counts.failed());
-        // `is_worse` asks whether its second count exceeds its first by more than noise, and by at
-        // least `PRICE_MIN`.
-        if Harm::Failed.is_worse(without.failed().into(), with.failed().into(), PRICE_MIN) {
+        let more_fail = has_risen(Harm::Failed, without.failed().into(), with.failed().into());
+        let more_are_slow = has_risen(Harm::Slow, slow_or_failed(without), slow_or_failed(with));
+        if more_fail {
             Some(Drawback::MoreFail)
         } else if with.failed() > 0 {
             Some(Drawback::StillFail)
-        } else if Harm::Slow.is_worse(slow_or_failed(without), slow_or_failed(with), PRICE_MIN) {
+        } else if more_are_slow {
             Some(Drawback::MoreAreSlow)
         } else if with.slow > 0 {
             Some(Drawback::StillSlow)
@@ -40,6 +40,32 @@ impl Drawback {
             None
         }
     }
+
+    /// Returns the clause to append to `reading`, the measurement of the defence.
+    const fn clause(self, reading: Reading) -> &'static str {
+        // If the measurement is the time until an alarm, point out that detection is not repair.
+        if matches!(reading, Reading::Alarm(_)) {
+            return match self {
+                Drawback::MoreFail | Drawback::StillFail => {
+                    ". That only detects: requests still fail"
+                }
+                Drawback::MoreAreSlow | Drawback::StillSlow => {
+                    ". That only detects: requests stay slow"
+                }
+            };
+        }
+        match self {
+            Drawback::MoreFail => ". The price: more requests fail",
+            Drawback::MoreAreSlow => ". The price: more requests are slow",
+            Drawback::StillFail => ", but requests still fail",
+            Drawback::StillSlow => ", but some requests were still slow",
+        }
+    }
+}
+
+/// Returns whether a count has risen by more than noise, and by at least `INCREASE_MIN`.
+fn has_risen(harm: Harm, without_defence: u64, with_defence: u64) -> bool {
+    harm.is_worse(without_defence, with_defence, INCREASE_MIN)
 }
 
 /// Returns the results of this run and of the other. `suggestion` is the comparison that the lab
@@ -85,22 +111,7 @@ fn of_defence(
     } else {
         // The other run has the defence, so mention any harm that the defence adds or leaves.
         let drawback = Drawback::of(other_counts, this_run.current.requests.counts);
-        drawback.map_or("", |drawback| caveat(other_reading, drawback)).to_owned()
+        drawback.map_or("", |drawback| drawback.clause(other_reading)).to_owned()
     };
     Some([wording::reading(this_reading), wording::reading(other_reading) + &remark])
-}
-
-/// Returns the clause to append to a defence's measurement. If that is the time until an alarm, the
-/// clause points out that detecting a fault does not repair it.
-const fn caveat(reading: Reading, drawback: Drawback) -> &'static str {
-    match (reading, drawback) {
-        (Reading::Alarm(_), Drawback::MoreFail | Drawback::StillFail) => {
-            ". That only detects: requests still fail"
-        }
-        (Reading::Alarm(_), _) => ". That only detects: requests stay slow",
-        (_, Drawback::MoreFail) => ". The price: more requests fail",
-        (_, Drawback::MoreAreSlow) => ". The price: more requests are slow",
-        (_, Drawback::StillFail) => ", but requests still fail",
-        (_, Drawback::StillSlow) => ", but some requests were still slow",
-    }
 }

@@ -11,8 +11,8 @@
 //! The columns are the title of a group of lanes, the label, the plot and a note. `rows` decides
 //! what the lanes show, and this file lays them out and draws them.
 
+mod fault_notes;
 mod latency;
-mod marks;
 pub(crate) mod rows;
 
 use ratatui::buffer::Buffer;
@@ -120,7 +120,8 @@ impl ColumnWidths {
         let shortest_labels = rows.map(|row| row.labels.last().map_or(0, String::len));
         // Every row must have room for its shortest label, and a blank after it.
         let needed = shortest_labels.max().unwrap_or(0) as u16 + 1;
-        self.label = needed.clamp(self.label, self.label + self.note.min(LABEL_GROWTH_MAX));
+        let growth_max = self.note.min(LABEL_GROWTH_MAX);
+        self.label = needed.clamp(self.label, self.label + growth_max);
     }
 }
 
@@ -136,7 +137,8 @@ impl Contents {
         let assessment = &summary.assessment;
         // With one row more than the minimum, dropping the axis leaves five rows: one for each of
         // three faults, one for errors and one for failures. That is worth more than the axis.
-        let has_axis = height != HEIGHT_MIN + 1 || assessment.faults.len() < MANY_FAULTS;
+        let drops_axis = height == HEIGHT_MIN + 1 && assessment.faults.len() >= MANY_FAULTS;
+        let has_axis = !drops_axis;
         let free_rows = usize::from(if has_axis { height - 1 } else { height });
 
         let wants_latency = height >= LATENCY_MIN_HEIGHT
@@ -144,17 +146,21 @@ impl Contents {
             && (assessment.current.requests.slo.is_some() || assessment.levels.is_some());
         if wants_latency {
             let groups = rows::read(summary, free_rows - 1);
-            // Drop the latency if all the lanes of some group would have to share one row. The
-            // lanes of the failures show much the same as the latency does.
-            let is_crowded = groups
-                .iter()
-                .any(|rows| matches!(&rows[..], [only] if !only.other_bars.is_empty()));
-            if !is_crowded {
+            // The latency is not worth squeezing a group into one row, because the lanes of the
+            // failures show much the same.
+            if !groups.iter().any(|group| is_squeezed_into_one_row(group)) {
                 return Contents { has_axis, groups, has_latency: true };
             }
         }
         Contents { has_axis, groups: rows::read(summary, free_rows), has_latency: false }
     }
+}
+
+/// Returns whether a group has several lanes, but only one row for all of them.
+fn is_squeezed_into_one_row(group: &[Row]) -> bool {
+    let [only_row] = group else { return false };
+    // `other_bars` are those of the further lanes that share the row.
+    !only_row.other_bars.is_empty()
 }
 
 /// A canvas with the chart's time axis and the areas of its columns.

@@ -13,7 +13,7 @@
 
 use itertools::Itertools;
 
-use super::marks;
+use super::fault_notes;
 use crate::causes::attribution::Blame;
 use crate::english;
 use crate::faults;
@@ -239,7 +239,7 @@ fn merge_fault_rows(summary: &RunSummary<'_>, ids: &[FaultId], rows: &[Row]) -> 
     let count = english::count(rows.len(), "fault");
     Row {
         labels: vec![format!("{count}: {}", ids.iter().join(", ")), count],
-        notes: marks::of_several(ids, &summary.blames, request_counts(summary)),
+        notes: fault_notes::of_several(ids, &summary.blames, request_counts(summary)),
         is_cause: rows.iter().any(|row| row.is_cause),
         bars: rows.iter().flat_map(|row| &row.bars).copied().collect(),
         latent_bars: rows.iter().flat_map(|row| &row.latent_bars).copied().collect(),
@@ -252,7 +252,7 @@ fn fault_row(summary: &RunSummary<'_>, assessed: &AssessedFault) -> Row {
     let fault = &assessed.fault;
     let blame = summary.blames.get(&fault.id);
     let notes = match blame {
-        Some(blame) => marks::of_one(blame, request_counts(summary)),
+        Some(blame) => fault_notes::of_one(blame, request_counts(summary)),
         None if assessed.is_armed => vec!["armed".to_owned()],
         None if assessed.status == FaultStatus::Dormant => vec!["latent".to_owned()],
         None if assessed.activated.is_none() => vec!["never acted".to_owned()],

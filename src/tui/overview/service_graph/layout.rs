@@ -1,26 +1,22 @@
 //! Positions the nodes of a layered graph on the character grid, and routes its edges.
 //!
-//! The edges from one caller are drawn as one branching line, called a net. Different nets never
-//! share a cell, except to cross, and every edge ends in a row of its own. In the gap between two
-//! columns, each net has a vertical run, called a track, from which it branches:
+//! The edges from one caller are drawn as one branching line, called a *net*. Different nets never
+//! share a cell, except to cross, and every edge ends in a row of its own:
 //!
 //! ```text
-//! web ──┬──► api      one net with two branches, and its track
+//! web ──┬──► api      one net with two branches
 //!       ╰──► auth
 //! ```
 //!
 //! The rows are chosen first, one column at a time from the left. The x positions come last,
-//! because the width of a gap depends on the number of its tracks.
-//!
-//! An edge that skips a column gets a row of its own in that column, called a *pass-through*. A
-//! *port* is the row at which a net meets a node.
-
-use std::ops::RangeInclusive;
+//! because the gap between two columns must be wide enough for its *tracks*, the vertical parts of
+//! the nets.
 
 use ratatui::layout::{Rect, Size};
 
 use super::assign_columns::{Branch, ColumnItem, Layers};
-use crate::sim::collections::SmallMap;
+use super::stacking;
+use super::tracks::{Gap, track_count, with_tracks};
 
 /// Maximum width to which a column of services grows if there is spare room.
 const COLUMN_WIDTH: u16 = 21;
@@ -28,9 +24,6 @@ const COLUMN_WIDTH: u16 = 21;
 const LABEL_WIDTH: u16 = 23;
 /// Maximum number of blank rows between the services or lines stacked in one column.
 const SPACING_MAX: u16 = 2;
-/// How many times more strongly than a node a line that passes through a column keeps its row.
-/// Moving the line would add two bends to it, so the nodes move instead.
-const PASS_THROUGH_WEIGHT: i32 = 16;
 
 /// The on-screen path of one call edge, and the space for its label.
 #[derive(Clone, Debug)]
@@ -51,56 +44,6 @@ pub(super) struct Route {
 pub(super) struct Placement {
     pub nodes: Vec<Rect>,
     pub routes: Vec<Route>,
-}
-
-/// The part of one caller's branching line that lies in the gap between two adjacent columns.
-#[derive(Clone, Debug, Default)]
-struct Segment {
-    /// The screen rows of this segment's left ends, where it leaves a column of services.
-    left: Vec<u16>,
-    /// The points at which this line segment ends in the next column to the right, as (item in that
-    /// column, screen row).
-    right: Vec<(ColumnItem, u16)>,
-    /// The position of this segment's vertical part in the gap between two columns, counted from 1
-    /// at the left. It is 0 if the segment is purely horizontal.
-    track: u16,
-}
-
-/// The line segments in the gap between two columns, keyed by index into `Layers::nets`.
-type Gap = SmallMap<usize, Segment>;
-
-impl Segment {
-    fn right_rows(&self) -> impl Iterator<Item = u16> {
-        self.right.iter().map(|(_, row)| *row)
-    }
-
-    /// Returns the screen rows from the top to the bottom of this segment.
-    fn span(&self) -> RangeInclusive<u16> {
-        let rows = self.right_rows().chain(self.left.iter().copied());
-        let (top, bottom) =
-            rows.fold((u16::MAX, 0), |(top, bottom), row| (top.min(row), bottom.max(row)));
-        top..=bottom
-    }
-
-    /// Returns whether the segment has a vertical part.
-    fn bends(&self) -> bool {
-        let span = self.span();
-        span.start() < span.end()
-    }
-
-    fn shares_rows_with(&self, other: &Segment) -> bool {
-        let span = self.span();
-        let other_span = other.span();
-        other_span.start() <= span.end() && span.start() <= other_span.end()
-    }
-
-    /// Counts how often this segment would cross `other` if its vertical part were placed to the
-    /// left of the vertical part of `other`.
-    fn crossings(&self, other: &Segment) -> i32 {
-        let outgoing = self.right_rows().filter(|row| other.span().contains(row)).count();
-        let incoming = other.left.iter().filter(|row| self.span().contains(row)).count();
-        (outgoing + incoming) as i32
-    }
 }
 
 /// Positions graph nodes of the given minimum sizes, at least `spacing` rows apart, and routes
@@ -150,14 +93,15 @@ pub(super) fn place(
     Some(Placement { nodes, routes })
 }
 
-/// Chooses the screen row at which each of `nets` meets one side of a node. The rows are
+/// Chooses the *port* of each of `nets`: the screen row at which it meets a node. The rows are
 /// consecutive and centred on the node. Yields (net, row).
 fn ports(nets: &[usize], top: u16, height: u16) -> impl Iterator<Item = (usize, u16)> {
     let first = top + (height - nets.len() as u16) / 2;
     nets.iter().copied().zip(first..)
 }
 
-/// The nodes and pass-through lines of one column, from top to bottom.
+/// The items of one column, from top to bottom. Besides its nodes, a column has a *pass-through*
+/// row for each net that crosses it on the way to a later column.
 struct Column<'a> {
     items: &'a [ColumnItem],
     heights: Vec<u16>,
@@ -205,7 +149,8 @@ impl<'a> Column<'a> {
             // drawn. To avoid that, also try moving the column up or down by one or two rows.
             for shift in [0, 1, -1, 2, -2] {
                 let wanted: Vec<i32> = ideal_tops.iter().map(|row| row + shift).collect();
-                if let Some(tops) = self.top_rows(&wanted, spacing, area)
+                if let Some(tops) =
+                    stacking::top_rows(self.items, &self.heights, &wanted, spacing, area)
                     && let Some(left_gap) = self.connect(gap.clone(), &entering, &tops)
                 {
                     return Some(ArrangedColumn { tops, left_gap });
@@ -213,38 +158,6 @@ impl<'a> Column<'a> {
             }
         }
         None
-    }
-
-    /// Returns the top row of each item. The items keep their order, do not overlap, and are as
-    /// near as possible to their rows in `wanted`. This is isotonic regression, solved with the
-    /// pool-adjacent-violators algorithm.
-    fn top_rows(&self, wanted: &[i32], spacing: u16, area: Rect) -> Option<Vec<u16>> {
-        // Pack the items at the top of the area. What remains is to choose how far down each
-        // shifts.
-        let mut packed_tops = Vec::new();
-        let mut used = 0;
-        for height in &self.heights {
-            packed_tops.push(area.y + used);
-            used += height + spacing;
-        }
-        // `used` includes a spacing after the last item, which may lie outside the area.
-        let max_shift = (area.height + spacing).checked_sub(used)?;
-
-        // If an item wants to shift less than the one above it, they would overlap. Merge them into
-        // one pool, which shifts by their average.
-        let mut pools: Vec<Pool> = Vec::new();
-        for ((&item, wanted_top), &packed_top) in self.items.iter().zip(wanted).zip(&packed_tops) {
-            let mut pool = Pool::new(item, wanted_top - i32::from(packed_top));
-            while let Some(above) = pools.pop_if(|above| above.shifts_further_than(&pool)) {
-                pool.absorb(&above);
-            }
-            pools.push(pool);
-        }
-
-        let shifts = pools.iter().flat_map(|pool| {
-            std::iter::repeat_n(pool.shift().clamp(0, max_shift.into()) as u16, pool.len)
-        });
-        Some(packed_tops.iter().zip(shifts).map(|(top, shift)| top + shift).collect())
     }
 
     /// Gives the lines in `gap` their right ends and their tracks. `entering` has each item's nets.
@@ -264,72 +177,6 @@ fn ideal_middle_row(nets: &[usize], gap: &Gap, area: Rect) -> i32 {
         return i32::from(area.y + area.height.saturating_sub(1) / 2);
     }
     nets.iter().map(|net| i32::from(gap[net].left[0])).sum::<i32>() / nets.len() as i32
-}
-
-/// A run of adjacent items that shift down together, because they would otherwise overlap.
-struct Pool {
-    /// The sum of the shift that each item wants, times its weight.
-    weighted_sum: i32,
-    weight: i32,
-    len: usize,
-}
-
-impl Pool {
-    const fn new(item: ColumnItem, wanted_shift: i32) -> Pool {
-        let weight =
-            if matches!(item, ColumnItem::PassThrough(_)) { PASS_THROUGH_WEIGHT } else { 1 };
-        Pool { weighted_sum: weight * wanted_shift, weight, len: 1 }
-    }
-
-    /// Returns the weighted average of the wanted shifts, rounded.
-    const fn shift(&self) -> i32 {
-        (self.weighted_sum + self.weight / 2) / self.weight
-    }
-
-    /// Compares the exact averages, by cross-multiplying.
-    const fn shifts_further_than(&self, other: &Pool) -> bool {
-        self.weighted_sum * other.weight > other.weighted_sum * self.weight
-    }
-
-    const fn absorb(&mut self, other: &Pool) {
-        self.weighted_sum += other.weighted_sum;
-        self.weight += other.weight;
-        self.len += other.len;
-    }
-}
-
-/// Gives a track to each line that bends in `gap`, from left to right. Returns `None` if two lines
-/// would have to overlap.
-fn with_tracks(mut gap: Gap) -> Option<Gap> {
-    let mut unplaced: Vec<usize> = gap.keys().copied().filter(|net| gap[net].bends()).collect();
-    while !unplaced.is_empty() {
-        let next = next_to_place(&gap, &unplaced)?;
-        // Take the first track to the right of all placed lines that share a row with this one.
-        let beside = gap.values().filter(|other| gap[&next].shares_rows_with(other));
-        let track = beside.map(|other| other.track).max().unwrap_or(0) + 1;
-        gap.get_mut(&next)?.track = track;
-        unplaced.retain(|net| *net != next);
-    }
-    Some(gap)
-}
-
-/// Chooses which of the `unplaced` nets goes left of the others, preferring fewer crossings.
-fn next_to_place(gap: &Gap, unplaced: &[usize]) -> Option<usize> {
-    let others =
-        |net: usize| unplaced.iter().filter(move |&&other| other != net).map(|other| &gap[other]);
-    // A line must wait while an unplaced line starts in a row in which it ends, or their horizontal
-    // parts would overlap in that row.
-    let must_wait = |net: &usize| {
-        others(*net).any(|other| gap[net].right_rows().any(|row| other.left.contains(&row)))
-    };
-    let added_crossings = |net: &usize| -> i32 {
-        others(*net).map(|other| gap[net].crossings(other) - other.crossings(&gap[net])).sum()
-    };
-    unplaced.iter().copied().filter(|net| !must_wait(net)).min_by_key(added_crossings)
-}
-
-fn track_count(gap: &Gap) -> u16 {
-    gap.values().map(|segment| segment.track).max().unwrap_or(0)
 }
 
 /// The x position and width of each column of services.

@@ -1,8 +1,8 @@
 //! The live service graph: services from traffic sources to storage, and the calls between them.
 //!
 //! `service_and_edge_health` reads the state of the services and edges, and `select_subgraph`
-//! chooses which of them fit. `assign_columns` and `layout` position them. `edge_glyphs`,
-//! `edge_labels` and `service_box` draw them.
+//! chooses which of them fit. `assign_columns` and `layout` position them, with the help of
+//! `stacking` and `tracks`. `edge_glyphs`, `edge_labels` and `service_box` draw them.
 //!
 //! A service's error rate and its health check status are always shown separately, because the user
 //! needs to see when they disagree.
@@ -14,6 +14,8 @@ mod layout;
 mod select_subgraph;
 mod service_and_edge_health;
 mod service_box;
+mod stacking;
+mod tracks;
 
 use edge_glyphs::Emphasis;
 use layout::Route;
@@ -41,22 +43,24 @@ pub(crate) fn focused_instance(
     session: &Session,
     faults: &[(Fault, FaultStatus)],
     selection: Selection,
-    target: Option<Address>,
+    next_fault_target: Option<Address>,
 ) -> Option<Address> {
     if let Selection::Member(instance) | Selection::Link(instance, _) = selection {
         return Some(instance);
     }
     let newest_targets = faults.last().and_then(|(fault, _)| session.targets_of(fault.id));
-    newest_targets.unwrap_or_default().iter().copied().find(|member| member.is_node()).or(target)
+    let faulty_instance =
+        newest_targets.unwrap_or_default().iter().copied().find(|member| member.is_node());
+    faulty_instance.or(next_fault_target)
 }
 
 /// Draws the whole service graph, or only the neighbourhood of one service if it does not fit.
-/// `target` is the target of the next fault. Without one, no service is highlighted.
+/// Without a `next_fault_target`, no service is highlighted, not even a selected one.
 pub(super) fn draw(
     summary: &RunSummary<'_>,
     flow: &Flow,
     options: &ViewOptions<'_>,
-    target: Option<Address>,
+    next_fault_target: Option<Address>,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
@@ -66,36 +70,37 @@ pub(super) fn draw(
     }
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let state = GraphState::read(summary, flow);
+    let selection = options.target;
+    let has_highlight = next_fault_target.is_some();
+    let service_of = |instance: Address| flow.part(instance);
+
     let mut rows = RowAllocator { remaining: area };
     if area.height >= EDGE_LIST_MIN_HEIGHT {
         edge_labels::draw_failing_edges(&state, rows.bottom(1), &mut canvas);
     }
 
     // If the whole graph does not fit, show the part around one service, with a caption above it.
-    // `flow.part` returns the index of the service to which an instance belongs.
     let mut view = if let Some(whole) = PlacedSubgraph::whole(&state, rows.remaining) {
         whole
     } else {
         let run = summary.view();
-        let instance = focused_instance(run.session, run.faults, options.target, target);
-        let Some(focus) = flow.part(instance.unwrap_or(Address::Node(1))) else { return };
+        let instance = focused_instance(run.session, run.faults, selection, next_fault_target);
+        let Some(focus) = service_of(instance.unwrap_or(Address::Node(1))) else { return };
         let caption_row = rows.top(u16::from(rows.remaining.height > 1));
         let Some(view) = PlacedSubgraph::around(&state, focus, rows.remaining) else { return };
         if !caption_row.is_empty() {
-            let wordings = captions(&state, focus, &view, target);
+            let wordings = captions(&state, focus, &view, has_highlight);
             canvas.put_first_fit(caption_row, &wordings, StyleRole::Muted);
         }
         view
     };
 
-    // `options.target` is the user's selection. Without a selected instance, use the next fault's
-    // target.
-    let selected_instance =
-        if let Selection::Member(instance) = options.target { Some(instance) } else { target };
-    let selected_service = match selected_instance {
-        Some(instance) if target.is_some() => flow.part(instance),
-        _ => None,
+    let selected_instance = match selection {
+        Selection::Member(instance) => Some(instance),
+        _ => next_fault_target,
     };
+    let selected_service =
+        if has_highlight { selected_instance.and_then(service_of) } else { None };
     for (node, service) in view.nodes.iter_mut().zip(&view.services) {
         node.is_selected = selected_service == Some(*service);
     }
@@ -109,7 +114,7 @@ fn captions(
     state: &GraphState,
     focus: usize,
     view: &PlacedSubgraph<'_>,
-    target: Option<Address>,
+    has_highlight: bool,
 ) -> Vec<String> {
     let name = &state.services[focus].name;
     let hidden = state.services.len() - view.nodes.len();
@@ -119,7 +124,7 @@ fn captions(
         "Only its own edges.".to_owned()
     };
     let legend = "+N: edges not drawn.";
-    let keys = if target.is_some() { " Arrow keys move." } else { "" };
+    let keys = if has_highlight { " Arrow keys move." } else { "" };
     vec![
         format!("Around {name}. {omitted} {legend}{keys}"),
         format!("{omitted} {legend}{keys}"),

@@ -159,7 +159,7 @@ impl<'a> Subgraph<'a> {
         let shapes = [
             (hub_box, Shape::Box(BOX_HEIGHT_MIN)),
             (hub_box, Shape::TwoLines),
-            (hub_box, Shape::Line),
+            (hub_box, Shape::OneLine),
             (hub_box, Shape::Name),
             (Shape::Name, Shape::Name),
         ];

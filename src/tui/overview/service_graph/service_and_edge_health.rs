@@ -1,13 +1,11 @@
 //! The current health of each service and call edge in a service graph, and which services are the
 //! root cause of failures.
 //!
-//! `GraphState::read` reads each service from the `Flow`, the measured traffic, whose
-//! `layout.parts` are the services. It then adds the edges, which supply the callees' request
-//! counts, and finally marks the root causes.
+//! `GraphState::read` reads each service from the `Flow`, the measured traffic. It then adds the
+//! edges, which supply the callees' request counts, and finally marks the root causes.
 //!
-//! A service is *faulty* if a fault targets it, and *impaired* if it shows symptoms, whatever their
-//! cause. An edge is *degraded* if its calls fail or wait. Calls are *stalled* if one has waited
-//! for a second in which none succeeded.
+//! A root cause is told apart from its victims by following the calls. For example, if `api` calls
+//! `db` and both fail requests after a fault in `db`, only `db` is a root cause.
 
 use std::collections::BTreeSet;
 
@@ -71,13 +69,21 @@ impl Instance {
     ) -> Instance {
         // The instances of a traffic source are clients, which have no process state.
         let node = if address.is_node() { run.scene.nodes.get(address.index()) } else { None };
-        let status = match (node.map(|node| node.life), flow.instance(address).phase) {
-            (Some(ProcessState::Down), _) => InstanceStatus::Crashed,
-            (_, Phase::Standby) => InstanceStatus::Standby,
-            (Some(ProcessState::Paused), _) => InstanceStatus::Paused,
-            (_, Phase::Starting) => InstanceStatus::Starting,
-            _ if unhealthy.contains(&address) => InstanceStatus::Unhealthy,
-            _ => InstanceStatus::Ready,
+        let process = node.map(|node| node.life);
+        let phase = flow.instance(address).phase;
+        // If several statuses apply, the first is shown.
+        let status = if process == Some(ProcessState::Down) {
+            InstanceStatus::Crashed
+        } else if phase == Phase::Standby {
+            InstanceStatus::Standby
+        } else if process == Some(ProcessState::Paused) {
+            InstanceStatus::Paused
+        } else if phase == Phase::Starting {
+            InstanceStatus::Starting
+        } else if unhealthy.contains(&address) {
+            InstanceStatus::Unhealthy
+        } else {
+            InstanceStatus::Ready
         };
         let utilisation = match status {
             // These would otherwise report the figures from when they last ran.
@@ -112,7 +118,8 @@ impl Edge {
     }
 
     /// Returns whether calls on this edge are failing, waiting for a connection, or stalled at a
-    /// faulty callee.
+    /// callee that has symptoms or a fault. Calls are *stalled* if one has waited for over a second
+    /// in which none succeeded.
     pub fn is_degraded(&self, services: &[Service]) -> bool {
         let hangs = self.calls.stalled > 0 && services[self.callee].is_impaired_or_faulty();
         self.is_failing() || self.waiting > 0 || hangs
@@ -124,10 +131,10 @@ impl Edge {
         let mut counts = self.calls.counts.clone();
         counts.failed.remove(&CallFailure::BreakerOpen);
         counts.failed.remove(&CallFailure::PoolTimeout);
-        // If calls are queuing for a connection and responses arrive late, blame the timeouts on
-        // the caller's connection pool. The callee did respond, so count late responses as
-        // successes.
-        if self.waiting > 0 && counts.late > 0 {
+        // Calls can time out because they queue for a connection, so that the response arrives
+        // after the caller has given up. The callee did respond, so count those as successes.
+        let is_pool_to_blame = self.waiting > 0 && counts.late > 0;
+        if is_pool_to_blame {
             counts.failed.remove(&CallFailure::Timeout);
             counts.failed.remove(&CallFailure::Deadline);
             counts.succeeded += counts.late;
@@ -209,8 +216,8 @@ impl Service {
         self.counts.is_failing()
     }
 
-    /// Returns whether the service is failing requests, is saturated, or has an unhealthy or
-    /// stopped instance.
+    /// Returns whether the service has symptoms, whatever their cause: it is failing requests, is
+    /// saturated, or has an unhealthy or stopped instance.
     pub fn is_impaired(&self) -> bool {
         let unavailable =
             [InstanceStatus::Unhealthy, InstanceStatus::Crashed, InstanceStatus::Paused];
@@ -228,6 +235,7 @@ impl Service {
         is_busy && queue.used >= queue.capacity.min(LONG_QUEUE)
     }
 
+    /// Returns whether the service has symptoms, or an unhealed fault that may not show yet.
     fn is_impaired_or_faulty(&self) -> bool {
         self.is_impaired() || self.fault.is_some()
     }

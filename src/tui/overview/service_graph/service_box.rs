@@ -37,7 +37,7 @@ pub(super) enum Shape {
     /// Two rows without a border: the service's name above its status.
     TwoLines,
     /// One row without a border: the service's name followed by its status.
-    Line,
+    OneLine,
     /// Only the service's name, followed by `✗` if the service is impaired.
     Name,
 }
@@ -47,7 +47,7 @@ impl Shape {
     pub const fn spacing(self) -> u16 {
         match self {
             Shape::TwoLines => 1,
-            Shape::Box(_) | Shape::Line | Shape::Name => 0,
+            Shape::Box(_) | Shape::OneLine | Shape::Name => 0,
         }
     }
 }
@@ -124,11 +124,11 @@ impl Node<'_> {
     pub fn size(&self) -> Size {
         let name = self.indent() + self.title().width() as u16;
         // A box adds its two corners to the name. `TwoLines` indents the status by one column.
-        // `Line` adds two blanks before the status and one after it. `Name` adds room for ` ✗`.
+        // `OneLine` adds two blanks before the status and one after it. `Name` adds room for ` ✗`.
         match self.shape {
             Shape::Box(height) => Size::new((name + 2).max(BOX_MIN_WIDTH), height),
             Shape::TwoLines => Size::new(name.max(1 + STATUS_WIDTH), 2),
-            Shape::Line => Size::new(name + 3 + STATUS_WIDTH, 1),
+            Shape::OneLine => Size::new(name + 3 + STATUS_WIDTH, 1),
             Shape::Name => Size::new(name + 2, 1),
         }
     }
@@ -153,7 +153,7 @@ impl Node<'_> {
                 canvas.put(area.x + 1, area.y + 1, &text, style);
                 title_end
             }
-            Shape::Line => {
+            Shape::OneLine => {
                 let text = first_fit(&wordings, STATUS_WIDTH.into());
                 canvas.put(area.right() - STATUS_WIDTH - 1, area.y, &text, style)
             }
@@ -228,60 +228,73 @@ fn lists_instances(service: &Service) -> bool {
     (2..=SQUARES_MAX).contains(&service.instances.len())
 }
 
-/// Lists the statuses in `NOT_READY` that any of a service's instances has.
-fn outages(service: &Service) -> impl Iterator<Item = InstanceStatus> {
+/// Lists the statuses in `NOT_READY` that any of a service's instances has, most serious first.
+fn not_ready_statuses(service: &Service) -> impl Iterator<Item = InstanceStatus> {
     NOT_READY.into_iter().filter(|status| service.count(*status) > 0)
 }
 
-/// Returns the main status line of a service, such as its error rate. The shortest alternative text
-/// fits in `STATUS_WIDTH` columns. It shows the first of these that applies: a total outage,
-/// failing requests, stalled calls, a message queue's backlog, a low error rate, and whether there
-/// is any traffic.
+/// Returns the main status line of a service: the most urgent fact about it. The shortest wording
+/// fits in `STATUS_WIDTH` columns.
 fn status(service: &Service) -> Line {
-    let worst_outage = outages(service).next();
-    if let Some(outage) = worst_outage
-        && service.is_down()
+    if service.is_down()
+        && let Some(reason) = not_ready_statuses(service).next()
     {
-        let label = outage.label();
-        let wordings = vec![format!("✗ {label}"), label.to_owned(), "✗ down".to_owned()];
-        return Line::new(StyleRole::Failure, wordings);
+        return down_line(reason);
     }
 
     let error_rate = service.counts.failed_percent().map(percent);
-    if let Some(rate) = &error_rate
-        && service.is_failing()
+    if service.is_failing()
+        && let Some(rate) = &error_rate
     {
-        // Highlight failures only where they start and where users see them, and not in every
-        // service between.
-        let is_prominent = service.is_root_cause || service.is_traffic_source;
-        let style = if is_prominent { StyleRole::Failure } else { StyleRole::Text };
-        return Line::new(
-            style,
-            vec![format!("✗{rate} errors"), format!("✗{rate} err"), format!("✗{rate}")],
-        );
+        return failing_line(service, rate);
     }
 
-    // More calls are stalled than have recently succeeded.
-    if service.stalled > service.counts.succeeded as usize {
-        Line::new(StyleRole::Text, vec![format!("{} waiting", service.stalled), "slow".to_owned()])
-    } else if let Some(backlog) = service.backlog {
-        Line::new(StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()])
-    } else if let Some(rate) = error_rate {
-        let mut wordings = Vec::new();
-        // If some instances are unavailable, say how many after the error rate. Do so even if the
-        // error rate is 0%.
-        if let Some(outage) = worst_outage {
-            let unavailable = format!("{} {}", service.count(outage), outage.label());
-            wordings.push(format!("{rate} errors, {unavailable}"));
-            wordings.push(format!("{rate} err, {unavailable}"));
-        }
-        wordings.extend([format!("{rate} errors"), format!("{rate} err"), rate]);
-        Line::new(StyleRole::Text, wordings)
-    } else if service.rate > 0.0 {
-        Line::new(StyleRole::Muted, vec!["working".to_owned(), "busy".to_owned()])
-    } else {
-        Line::new(StyleRole::Muted, vec!["no requests".to_owned(), "idle".to_owned()])
+    let is_mostly_stalled = service.stalled > service.counts.succeeded as usize;
+    if is_mostly_stalled {
+        let wordings = vec![format!("{} waiting", service.stalled), "slow".to_owned()];
+        return Line::new(StyleRole::Text, wordings);
     }
+    if let Some(backlog) = service.backlog {
+        return Line::new(StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()]);
+    }
+    match error_rate {
+        Some(rate) => low_error_rate_line(service, rate),
+        None => traffic_line(service),
+    }
+}
+
+/// Says why no instance can handle a request: `✗ paused`.
+fn down_line(reason: InstanceStatus) -> Line {
+    let label = reason.label();
+    Line::new(StyleRole::Failure, vec![format!("✗ {label}"), label.to_owned(), "✗ down".to_owned()])
+}
+
+/// Shows the error rate of a failing service: `✗40% errors`.
+fn failing_line(service: &Service, rate: &str) -> Line {
+    // Highlight failures only where they start and where users see them, and not in every service
+    // between.
+    let is_prominent = service.is_root_cause || service.is_traffic_source;
+    let style = if is_prominent { StyleRole::Failure } else { StyleRole::Text };
+    Line::new(style, vec![format!("✗{rate} errors"), format!("✗{rate} err"), format!("✗{rate}")])
+}
+
+/// Shows an error rate that is too low to count as failing, and any instances that are not ready:
+/// `0% errors, 1 down`.
+fn low_error_rate_line(service: &Service, rate: String) -> Line {
+    let mut wordings = Vec::new();
+    if let Some(worst) = not_ready_statuses(service).next() {
+        let unavailable = format!("{} {}", service.count(worst), worst.label());
+        wordings.push(format!("{rate} errors, {unavailable}"));
+        wordings.push(format!("{rate} err, {unavailable}"));
+    }
+    wordings.extend([format!("{rate} errors"), format!("{rate} err"), rate]);
+    Line::new(StyleRole::Text, wordings)
+}
+
+/// Says whether a service has any traffic. It is used if there is no error rate to show.
+fn traffic_line(service: &Service) -> Line {
+    let wordings = if service.rate > 0.0 { ["working", "busy"] } else { ["no requests", "idle"] };
+    Line::new(StyleRole::Muted, wordings.map(str::to_owned).into())
 }
 
 /// Returns the text lines inside a service's box, most important first.
@@ -292,14 +305,16 @@ fn lines(service: &Service) -> Vec<Line> {
         return lines;
     }
 
-    if outages(service).next().is_none() && service.restarts == 0 {
+    let is_fully_ready = not_ready_statuses(service).next().is_none();
+    if is_fully_ready && service.restarts == 0 {
         lines.push(health_check_line(service));
     }
-    for outage in outages(service) {
-        // If the whole service is down for one reason, the status line already says so.
-        let is_total = service.is_down() && service.count(outage) >= service.desired_instances();
-        if !is_total {
-            lines.push(count_line(service, outage));
+    for status in not_ready_statuses(service) {
+        // If the whole service is down for one reason, the first line already says so.
+        let is_in_first_line =
+            service.is_down() && service.count(status) >= service.desired_instances();
+        if !is_in_first_line {
+            lines.push(count_line(service, status));
         }
     }
     if service.restarts > 0 {

@@ -18,13 +18,13 @@ use crate::tui::widgets::theme::StyleRole;
 type PeriodSelector = fn(&GroupServiceLevel) -> Stats;
 
 const HEADER_ROWS: u16 = 2;
-/// The blank columns before a table column that has a heading in the first row, and before any
-/// other.
-const GROUP_MARGIN: u16 = 3;
+/// The blanks before a column that begins a section of the table, such as "during fault".
+const SECTION_MARGIN: u16 = 3;
+/// The blanks before the other columns of a section.
 const COLUMN_MARGIN: u16 = 2;
 
 /// The table's level of detail, from widest to narrowest. The first that fits the screen is used.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Detail {
     /// All columns, with the time to recover in full words.
     Full,
@@ -39,7 +39,7 @@ enum Detail {
 struct Column {
     /// The heading in the first header row, such as "during fault". It may span the following
     /// columns.
-    group_heading: &'static str,
+    top_heading: &'static str,
     /// The heading in the second header row.
     heading: &'static str,
     /// One cell for each row.
@@ -62,7 +62,7 @@ impl Column {
             if self.is_right_aligned { area.x + width - text.width() as u16 } else { area.x }
         };
 
-        canvas.put(area.x, area.y, self.group_heading, StyleRole::Title);
+        canvas.put(area.x, area.y, self.top_heading, StyleRole::Title);
         if area.height >= HEADER_ROWS {
             canvas.put(x_of(self.heading), area.y + 1, self.heading, StyleRole::Muted);
         }
@@ -155,7 +155,7 @@ impl ColumnBuilder<'_> {
 
     fn name_column(&self) -> Column {
         Column {
-            group_heading: "REQUESTS",
+            top_heading: "REQUESTS",
             heading: "by kind ",
             cells: self.rows.iter().map(|row| row.name.clone()).collect(),
             margin: 0,
@@ -164,25 +164,25 @@ impl ColumnBuilder<'_> {
     }
 
     /// Returns the success rate and the latencies of one period, under a shared heading.
-    fn period_columns(&self, group_heading: &'static str, period: PeriodSelector) -> Vec<Column> {
+    fn period_columns(&self, top_heading: &'static str, period: PeriodSelector) -> Vec<Column> {
         let stats = || self.rows.iter().map(|row| period(row));
         let success_rates =
             stats().map(|stats| stats.success_rate().map_or("-".to_owned(), text::percent));
         let mut columns = vec![Column {
-            group_heading,
+            top_heading,
             heading: if self.is_narrow() { "ok" } else { "success" },
             cells: success_rates.collect(),
-            margin: self.margin(GROUP_MARGIN),
+            margin: self.margin(SECTION_MARGIN),
             is_right_aligned: true,
         }];
-        if self.detail < Detail::WithoutP50 {
+        if self.detail != Detail::WithoutP50 {
             columns.push(self.latency_column("p50", stats().map(|stats| stats.p50).collect()));
         }
         columns.push(self.latency_column("p99", stats().map(|stats| stats.p99).collect()));
 
         // If the shared heading is wider than its columns, pad the last one so that headings do not
         // overlap.
-        let padding = (group_heading.len() as u16 + 2).saturating_sub(total_width(&columns));
+        let padding = (top_heading.len() as u16 + 2).saturating_sub(total_width(&columns));
         if let Some(last) = columns.last_mut() {
             last.margin += padding;
         }
@@ -195,7 +195,7 @@ impl ColumnBuilder<'_> {
             if self.is_narrow() { text.replace(' ', "") } else { text }
         });
         Column {
-            group_heading: "",
+            top_heading: "",
             heading,
             cells: cells.collect(),
             margin: self.margin(COLUMN_MARGIN),
@@ -209,16 +209,16 @@ impl ColumnBuilder<'_> {
             _ => short_recovery(row.recovery),
         });
         Column {
-            group_heading: "time to",
+            top_heading: "time to",
             heading: "recover",
             cells: cells.collect(),
-            margin: self.margin(GROUP_MARGIN),
+            margin: self.margin(SECTION_MARGIN),
             is_right_aligned: false,
         }
     }
 
     fn is_narrow(&self) -> bool {
-        self.detail >= Detail::Narrow
+        matches!(self.detail, Detail::Narrow | Detail::WithoutP50)
     }
 
     fn margin(&self, usual: u16) -> u16 {

@@ -1,10 +1,10 @@
 //! The note at the end of a fault's row, such as "caused 3 timeouts" or "not a cause".
 //!
-//! It puts a `Blame` into words, which is what reruns without the fault have shown. Each function
-//! returns alternative wordings, longest first, and the chart draws the first that fits.
+//! To find out what a fault caused, the run is repeated without that fault. The result is a
+//! `Blame`, which this module puts into words. For example, if 3 timeouts disappear in the rerun,
+//! they are the fault's `Share` of the harm, and the note is "caused 3 timeouts".
 //!
-//! A `Share` is one effect of a fault, such as failed requests, with the amount by which it shrinks
-//! in the rerun without that fault.
+//! Each function returns alternative wordings, longest first. The chart draws the first that fits.
 
 use itertools::Itertools;
 
@@ -175,8 +175,9 @@ impl Harm {
     }
 }
 
-/// Returns whether the count needs "at least": more harm disappears in the rerun without the fault,
-/// but the rest may depend on the seed or on which node leads.
+/// Returns whether the count needs "at least". For example, 10 timeouts disappear in the rerun, but
+/// only 7 are confirmed as the fault's: the other 3 may depend on the seed or on which node is the
+/// leader. The note then says "at least 7 timeouts".
 const fn is_lower_bound(share: Share) -> bool {
     share.confirmed_reduction < share.reduction
 }
