@@ -165,10 +165,13 @@ impl Remedies {
     /// Judges the mechanism in `row` against the failure class with index `class` in `FAULTS`.
     fn verdict(&self, experiment: &Runs, row: usize, class: usize) -> CellVerdict {
         let comparison = experiment.compare(&self.finished_runs, row, class);
+        if comparison.pairs == 0 {
+            return CellVerdict { style: StyleRole::Muted, label: "n/a", meaning: "not tested" };
+        }
+
         let is_inconclusive =
             comparison.differences.iter().any(|difference| difference.trend == Trend::Inconclusive);
         let (style, label, meaning) = match self.mechanism_rows[row].cells[class].effect {
-            _ if comparison.pairs == 0 => (StyleRole::Muted, "n/a", "not tested"),
             Effect::Contains => (StyleRole::Contained, "protects", "prevents most failures"),
             Effect::Helps => (StyleRole::Healthy, "helps", "helps"),
             Effect::Worsens => (StyleRole::Failure, "worse", "makes it worse"),

@@ -100,7 +100,7 @@ pub(crate) fn draw(
 
 /// Divides the items into groups that each get columns of their own.
 fn group_by_class(items: &[Item], width: usize) -> Vec<&[Item]> {
-    // A phone has room for one column, which the classes share.
+    // A narrow screen has room for only one column, so all classes form one group.
     if width < 2 * COLUMN_MAX {
         return vec![items];
     }
@@ -120,16 +120,23 @@ impl Placement {
     fn beside(nodes: Rect, groups: &[&[Item]], width: usize, screen: Rect) -> Placement {
         // With no spare rows, the layout has only its required parts.
         let min_height = Layout::within(0, groups, width).height();
-        let above = nodes.y - screen.y;
-        let below = screen.bottom() - nodes.bottom();
-        if below < min_height && above >= min_height {
-            let layout = Layout::within(above, groups, width);
-            let (strip, _) = split_top(screen, layout.height());
-            return Placement { strip, layout };
+        let rows_above = nodes.y - screen.y;
+        let rows_below = screen.bottom() - nodes.bottom();
+        if rows_below >= min_height {
+            Placement::at_bottom(Layout::within(rows_below, groups, width), screen)
+        } else if rows_above >= min_height {
+            Placement::at_top(Layout::within(rows_above, groups, width), screen)
+        } else {
+            Placement::at_bottom(Layout::within(screen.height / 2, groups, width), screen)
         }
+    }
 
-        let max_height = if below >= min_height { below } else { screen.height / 2 };
-        let layout = Layout::within(max_height, groups, width);
+    fn at_top(layout: Layout, screen: Rect) -> Placement {
+        let (strip, _) = split_top(screen, layout.height());
+        Placement { strip, layout }
+    }
+
+    fn at_bottom(layout: Layout, screen: Rect) -> Placement {
         let (_, strip) = split_bottom(screen, layout.height());
         Placement { strip, layout }
     }

@@ -1,10 +1,8 @@
 //! The help overlay, which lists the keys of the screen in front.
 //!
-//! If the keys fit on one page with their descriptions, that is all. Otherwise, and always in the
-//! lab, the first page is a grid of keys with short labels, and the descriptions follow.
-//!
-//! The *lab* is the screen of an ordinary run. A key is *idle* if it has nothing to act on now, and
-//! is then shown in parentheses.
+//! If the keys fit on one page with their descriptions, the help is that page. Otherwise the first
+//! page is a grid of keys with short labels, and the descriptions follow. The *lab*, the screen of
+//! an ordinary run, always gets the grid, followed by a reference of all its commands.
 
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
@@ -65,10 +63,11 @@ const OTHER_KEYBOARDS: &str = "If your number row produces letters such as é or
 #[derive(Debug)]
 pub(crate) struct Layout {
     size: (u16, u16),
-    /// The run's status line when the layout was made. Keys become idle or usable only when that
-    /// line changes, so a different line invalidates the cache.
+    /// The run's status line when the layout was made. The set of usable keys changes only when
+    /// that line does, so a different line invalidates the cache.
     status_line: Option<String>,
     rows: Vec<Spans>,
+    /// Whether any key is *idle*: it has nothing to act on now, and is shown in parentheses.
     has_idle_key: bool,
 }
 
@@ -157,21 +156,28 @@ pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, Strin
 /// Lays out the whole help.
 fn rows(context: &Context<'_>, sections: &[HelpSection], width: usize) -> Vec<Spans> {
     let page_height = page_height(context.size);
-    let described = with_headings(sections, page_height, |items| descriptions(items, width));
-    let is_lab = matches!(context.front, Front::Lab(_));
 
-    let mut rows = if is_lab || described.len() > page_height {
-        let mut first_page = with_headings(sections, page_height, |items| grid(items, width));
-        // Pad the page with blank rows, so that the descriptions start on the next one. Add at
-        // least one row, to separate them from a grid that fills the page.
-        first_page.resize(page_height.max(first_page.len() + 1), Spans::new());
-        let later_pages = if is_lab { lab_reference(context, width) } else { described };
-        first_page.into_iter().chain(later_pages).collect()
+    let mut rows = Vec::new();
+    if matches!(context.front, Front::Lab(_)) {
+        rows.extend(grid_page(sections, page_height, width));
+        rows.extend(lab_reference(context, width));
     } else {
-        described
-    };
+        let described = with_headings(sections, page_height, |items| descriptions(items, width));
+        if described.len() > page_height {
+            rows.extend(grid_page(sections, page_height, width));
+        }
+        rows.extend(described);
+    }
     rows.extend(glossary(context, width));
     rows
+}
+
+/// Lays out the grid of keys, padded with blank rows so that what follows starts on the next page.
+fn grid_page(sections: &[HelpSection], page_height: usize, width: usize) -> Vec<Spans> {
+    let mut page = with_headings(sections, page_height, |items| grid(items, width));
+    // A grid that fills the page still gets one blank row below it.
+    page.resize(page_height.max(page.len() + 1), Spans::new());
+    page
 }
 
 /// Returns the number of rows that fit inside the box's border on a screen of this size.

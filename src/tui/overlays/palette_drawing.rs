@@ -238,10 +238,10 @@ fn summary(context: &Context<'_>, item: &Item) -> String {
     if let Some(place) = item.place(context) {
         return place.description;
     }
+    if item.is_setting() {
+        return "Asks for a new value, and compares this run with the changed one.".to_owned();
+    }
     let summary = match item.action {
-        _ if item.is_setting() => {
-            "Asks for a new value, and compares this run with the changed one."
-        }
         Action::Term(_) => item.term().map_or("", |term| &term.definition),
         Action::Listed(_) => item.file(context).map_or("", |file| &file.line),
         Action::Inject(digit, letter) => {
@@ -254,7 +254,8 @@ fn summary(context: &Context<'_>, item: &Item) -> String {
     summary.to_owned()
 }
 
-/// Describes a command in the words of the screen in front, if that screen has its own for it.
+/// Describes a command. The current screen's description takes priority over the general one,
+/// unless the command is global.
 fn command_summary(context: &Context<'_>, command: Command) -> &'static str {
     let offers = context.offers();
     match offers.iter().find(|offer| offer.commands.contains(&command)) {

@@ -2,9 +2,6 @@
 //!
 //! It first asks for the protocol. If the current run has faults, it then asks whether to inject
 //! the same kinds of fault into the new run.
-//!
-//! A `Lab` is an open run. Its *script* is the lines that dictate what happens to individual
-//! messages. Those name the messages of one protocol, so they cannot carry over.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -27,10 +24,19 @@ const INJECT_AT: Instant = Instant(2_000_000);
 /// The index of the answer that keeps the faults.
 const KEEP_FAULTS: usize = 0;
 
+/// What the menu is asking.
+#[derive(Clone, Copy, Debug)]
+enum Question {
+    /// Which protocol to run.
+    WhichProtocol,
+    /// Whether to keep the faults, after the user has chosen the protocol with this index.
+    KeepFaults { protocol: usize },
+}
+
 #[derive(Debug)]
 pub(crate) struct ProtocolMenu {
-    /// The index of the chosen protocol, while the menu asks whether to keep the faults.
-    protocol: Option<usize>,
+    question: Question,
+    /// The possible answers.
     items: Vec<String>,
     selected: usize,
 }
@@ -40,44 +46,73 @@ impl ProtocolMenu {
         let current = lab.map(|lab| lab.session().scenario().protocol.entry().name);
         let selected = builtin::clusters().position(|entry| Some(entry.name) == current);
         let items = builtin::clusters().map(|entry| protocol_row(entry.name, entry.display_name()));
-        ProtocolMenu { protocol: None, items: items.collect(), selected: selected.unwrap_or(0) }
+        ProtocolMenu {
+            question: Question::WhichProtocol,
+            items: items.collect(),
+            selected: selected.unwrap_or(0),
+        }
+    }
+
+    /// Answers the current question with the item at this index.
+    fn choose(&mut self, item: usize, lab: Option<&Lab>) -> Vec<Request> {
+        match self.question {
+            Question::WhichProtocol => self.choose_protocol(item, lab),
+            Question::KeepFaults { protocol } => {
+                answer_about_faults(protocol, item == KEEP_FAULTS, lab)
+            }
+        }
     }
 
     /// Starts the new run, or goes on to the question about the faults.
-    fn choose(&mut self, item: usize, lab: Option<&Lab>) -> Vec<Request> {
+    fn choose_protocol(&mut self, protocol: usize, lab: Option<&Lab>) -> Vec<Request> {
         let faults = lab.map(transferable_faults).unwrap_or_default();
-        if self.protocol.is_none() && !faults.is_empty() {
-            self.ask_about_faults(item, &faults);
-            return Vec::new();
+        if faults.is_empty() {
+            return replace_run(lab, protocol, &[], Request::Run);
         }
-
-        let seed = lab.map_or(1, |lab| lab.session().seed());
-        let has_script = lab.is_some_and(|lab| lab.session().has_sentences());
-        // `item` is the protocol in the first question, and the answer about faults in the second.
-        let mut requests = match self.protocol {
-            None => start(item, seed, &[], Request::Run),
-            Some(protocol) => {
-                // `Run` asks before it discards an unsaved run, and `RunAsAgreed` does not. By
-                // answering the question about the faults, the user has agreed to replace the run,
-                // but not to lose a script.
-                let open = if has_script { Request::Run } else { Request::RunAsAgreed };
-                start(protocol, seed, if item == KEEP_FAULTS { &faults } else { &[] }, open)
-            }
-        };
-        if has_script && !requests.is_empty() {
-            requests.push(Request::Notify(
-                "The script stays behind: it names the old protocol's messages.".to_owned(),
-            ));
-        }
-        requests
+        self.ask_about_faults(protocol, &faults);
+        Vec::new()
     }
 
     fn ask_about_faults(&mut self, protocol: usize, faults: &[&Variant]) {
         let names: Vec<&str> = faults.iter().map(|variant| variant.title()).collect();
         let keep = format!("Inject the same kinds of fault: {}", names.join(", "));
         let items = vec![keep, "Start without faults".to_owned()];
-        *self = ProtocolMenu { protocol: Some(protocol), items, selected: KEEP_FAULTS };
+        let question = Question::KeepFaults { protocol };
+        *self = ProtocolMenu { question, items, selected: KEEP_FAULTS };
     }
+}
+
+/// Starts the new run, with or without the faults of the current one.
+fn answer_about_faults(protocol: usize, keeps_faults: bool, lab: Option<&Lab>) -> Vec<Request> {
+    let faults = lab.map(transferable_faults).unwrap_or_default();
+    // `Run` asks before it discards an unsaved run, and `RunAsAgreed` does not. By answering the
+    // question about the faults, the user has agreed to replace the run, but not to lose a script.
+    let open = if has_script(lab) { Request::Run } else { Request::RunAsAgreed };
+    replace_run(lab, protocol, if keeps_faults { &faults } else { &[] }, open)
+}
+
+/// Returns whether the current run has a *script*: lines that dictate what happens to individual
+/// messages. They name the messages of one protocol, so they cannot carry over to another.
+fn has_script(lab: Option<&Lab>) -> bool {
+    lab.is_some_and(|lab| lab.session().has_sentences())
+}
+
+/// Starts the new run with the seed of the current one, and tells the user if a script is lost.
+fn replace_run(
+    current: Option<&Lab>,
+    protocol: usize,
+    faults: &[&'static Variant],
+    open: fn(Box<Lab>) -> Request,
+) -> Vec<Request> {
+    let seed = current.map_or(1, |lab| lab.session().seed());
+    let mut requests = start(protocol, seed, faults, open);
+    let has_started = !requests.is_empty();
+    if has_started && has_script(current) {
+        requests.push(Request::Notify(
+            "The script stays behind: it names the old protocol's messages.".to_owned(),
+        ));
+    }
+    requests
 }
 
 /// Formats a protocol's row: its title, a fault that it survives, and one that defeats it.
@@ -101,8 +136,9 @@ fn transferable_faults(lab: &Lab) -> Vec<&'static Variant> {
         .collect()
 }
 
-/// Starts a run of the protocol with this index, and injects `faults`. Returns the request that
-/// `open` makes of it, followed by any messages about the faults.
+/// Starts a run of the protocol with this index, and injects `faults`. Returns the request to show
+/// the run, built by `open`, and then any messages about the faults. Returns no requests if the
+/// protocol's scenario cannot be read.
 fn start(
     protocol: usize,
     seed: u64,
@@ -184,11 +220,12 @@ impl Screen for ProtocolMenu {
         buf: &mut Buffer,
         drawn: &mut Drawn,
     ) -> usize {
-        let title = if self.protocol.is_some() {
-            " Keep the faults? "
-        } else {
+        let title = match self.question {
+            Question::KeepFaults { .. } => " Keep the faults? ",
             // The title doubles as the column headings for `protocol_row`.
-            " Replace this run with … ──── it survives ───────────── it is defeated by "
+            Question::WhichProtocol => {
+                " Replace this run with … ──── it survives ───────────── it is defeated by "
+            }
         };
         let rows = menu::draw(context.theme, title, &self.items, self.selected, "", area, buf);
         *drawn = Drawn { rows, ..Drawn::default() };

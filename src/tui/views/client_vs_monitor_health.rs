@@ -9,8 +9,10 @@
 //! clients see failures ◐ Gray             ● Detected
 //! ```
 //!
-//! `Status` refines a `Cell` with the node's actual state, which only the simulator knows. The
-//! inspector shows `node_rows` or `monitor_rows`, and the clients pane shows `monitor_summary`.
+//! The simulator also knows the node's actual state, and `Status` takes that into account. For
+//! example, `Alarm` is a false alarm at a healthy node, but a correct detection at a crashed one.
+//!
+//! The inspector shows `node_rows` or `monitor_rows`, and the clients pane shows `monitor_summary`.
 
 use std::cmp::Reverse;
 
@@ -98,18 +100,40 @@ enum Status {
 
 impl Status {
     fn classify(run: &RunView<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
-        // An outage means that the node is crashed, paused or partitioned, or just recovering.
-        match (outage_or_gray_failure::current_outage(run.session, node), cell) {
-            (None | Some(Outage::Recovering), Cell::Well) => Status::Healthy,
-            (Some(Outage::Recovering), _) => Status::Recovering,
-            // An alarm about a node that is in an outage is right, even if no client has noticed.
-            (Some(_), Cell::Alarm) | (_, Cell::Detected) => Status::Detected,
-            (None, Cell::Gray) if is_gray_failure(run, node, monitor) => Status::Gray,
-            // The monitor reports a healthy node despite an outage, or despite failed requests that
-            // do not count as a gray failure.
-            (_, Cell::Well | Cell::Gray) => Status::Undetected,
-            (None, Cell::Alarm) if has_recent_fault(run, node) => Status::Masked,
-            (None, Cell::Alarm) => Status::FalseAlarm,
+        match outage_or_gray_failure::current_outage(run.session, node) {
+            None => Status::without_outage(run, node, monitor, cell),
+            Some(Outage::Crashed | Outage::Paused | Outage::Partitioned) => {
+                Status::during_outage(cell)
+            }
+            Some(Outage::Recovering) => Status::just_after_outage(cell),
+        }
+    }
+
+    /// Classifies a node that is running and connected.
+    fn without_outage(run: &RunView<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
+        match cell {
+            Cell::Well => Status::Healthy,
+            Cell::Detected => Status::Detected,
+            Cell::Gray if is_gray_failure(run, node, monitor) => Status::Gray,
+            Cell::Gray => Status::Undetected,
+            Cell::Alarm if has_recent_fault(run, node) => Status::Masked,
+            Cell::Alarm => Status::FalseAlarm,
+        }
+    }
+
+    /// Classifies a node that is crashed, paused or partitioned. Only the monitor's report matters:
+    /// an alarm is right even if no client has noticed the outage.
+    const fn during_outage(cell: Cell) -> Status {
+        match cell {
+            Cell::Alarm | Cell::Detected => Status::Detected,
+            Cell::Well | Cell::Gray => Status::Undetected,
+        }
+    }
+
+    const fn just_after_outage(cell: Cell) -> Status {
+        match cell {
+            Cell::Well => Status::Healthy,
+            Cell::Alarm | Cell::Gray | Cell::Detected => Status::Recovering,
         }
     }
 
@@ -211,8 +235,8 @@ pub(super) fn monitor_rows<'a>(
         format!("{}, timeout {}", event_glyphs::span(spec.every), event_glyphs::span(spec.timeout));
     rows.push(name_value_row(options, "interval", StyleRole::Text, interval));
     let failed_probes = english::count(spec.misses, "failed probe");
-    let threshold =
-        format!("after {failed_probes} in a row ({})", event_glyphs::span(spec.within()));
+    let detection_time = event_glyphs::span(spec.within());
+    let threshold = format!("after {failed_probes} in a row ({detection_time})");
     rows.push(name_value_row(options, "unhealthy", StyleRole::Text, threshold));
     rows
 }
@@ -278,8 +302,12 @@ fn table_row<'a>(
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(PROBE_COLUMN);
 
-    let (probe_style, probe_result) =
-        if health.ill { (StyleRole::Candidate, "fail") } else { (StyleRole::Text, "pass") };
+    let is_reported_unhealthy = health.ill;
+    let (probe_style, probe_result) = if is_reported_unhealthy {
+        (StyleRole::Candidate, "fail")
+    } else {
+        (StyleRole::Text, "pass")
+    };
     row.add(probe_style, format!("{probe_result:<6}"));
 
     let (glyph, status_style) = status.mark();

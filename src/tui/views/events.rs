@@ -262,12 +262,10 @@ fn take_findings_at<'a>(
 /// routine.
 fn is_notable(record: &Record) -> bool {
     match &record.what {
-        // Sends, disk activity, calls between services and roles taken in epoch 0 are routine.
         EventKind::Sent { .. }
         | EventKind::Saved { .. }
         | EventKind::Synced { .. }
-        | EventKind::Call(_)
-        | EventKind::Noted(ProtocolEvent::Role { epoch: 0, .. }) => false,
+        | EventKind::Call(_) => false,
         // Of the delivered and dropped (`Withheld`) messages, list only control messages. Requests,
         // replies and probes are counted.
         EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } => {
@@ -281,23 +279,32 @@ fn is_notable(record: &Record) -> bool {
                 && is_at_node
                 && TimerPurpose::of(timer) != Some(TimerPurpose::ProbePeriod)
         }
-        // In protocols such as Tendermint, the proposer changes every round. List only the node
-        // that becomes proposer, not the one that goes back to being a validator.
-        EventKind::Noted(ProtocolEvent::Role { role: Role::Validator, .. }) => false,
-        EventKind::Noted(
-            ProtocolEvent::Appended { .. }
-            | ProtocolEvent::Prepared { .. }
-            | ProtocolEvent::Decided { .. }
-            | ProtocolEvent::Holds(_)
-            | ProtocolEvent::Stored { .. }
-            | ProtocolEvent::Contained { .. },
-        ) => false,
+        EventKind::Noted(event) => is_notable_protocol_event(event),
         // List a request that the client gave up on, and a monitor's verdict on a node.
         EventKind::Client(report) => {
             matches!(report, ClientReport::GaveUp { .. } | ClientReport::Judged { .. })
         }
         // Every node boots at time zero, so only restarts are shown.
         EventKind::Booted => record.at > Instant::ZERO,
+        _ => true,
+    }
+}
+
+/// Returns whether an event that a protocol reported about itself gets its own row.
+fn is_notable_protocol_event(event: &ProtocolEvent) -> bool {
+    match event {
+        ProtocolEvent::Role { epoch, role, .. } => {
+            let is_initial_role = *epoch == 0;
+            // In protocols such as Tendermint, the proposer changes every round. List only the node
+            // that becomes proposer, not the one that goes back to being a validator.
+            !is_initial_role && *role != Role::Validator
+        }
+        ProtocolEvent::Appended { .. }
+        | ProtocolEvent::Prepared { .. }
+        | ProtocolEvent::Decided { .. }
+        | ProtocolEvent::Holds(_)
+        | ProtocolEvent::Stored { .. }
+        | ProtocolEvent::Contained { .. } => false,
         _ => true,
     }
 }
@@ -316,46 +323,56 @@ impl RoutineCounts {
         }
         self.oldest_at = record.at;
 
-        let counter = match &record.what {
-            // Skip sends and syncs to avoid counting twice: a message is counted when it is
-            // delivered or dropped, and a disk write when it is issued.
-            EventKind::Sent { .. } | EventKind::Synced { .. } => return,
-            EventKind::Delivered { detail, .. } if detail.kind.nature == MessageClass::Probe => {
-                &mut self.probes
+        match &record.what {
+            EventKind::Delivered { detail, .. } => {
+                if detail.kind.nature == MessageClass::Probe {
+                    self.probes += 1;
+                } else {
+                    self.messages += 1;
+                }
             }
-            // A monitor's probe is not a client request. It is counted with the messages.
-            EventKind::Client(_) if matches!(record.who, Some(Address::Monitor(_))) => {
-                return;
-            }
-            EventKind::Delivered { .. } => &mut self.messages,
             EventKind::Withheld { why, .. } => {
+                self.dropped += 1;
                 if let DropReason::Fault(fault) = why {
                     self.dropped_by = Some(*fault);
                 }
-                &mut self.dropped
             }
-            EventKind::Call(CallEvent::Failed { .. }) => &mut self.failed_calls,
-            EventKind::Saved { .. } => &mut self.disk_writes,
-            EventKind::Fired { .. } => &mut self.timers,
-            EventKind::Client(ClientReport::Called { .. }) => &mut self.requests,
-            EventKind::Client(ClientReport::Returned { .. }) => &mut self.responses,
-            EventKind::Noted(ProtocolEvent::Contained { by, .. }) => {
+            EventKind::Call(CallEvent::Failed { .. }) => self.failed_calls += 1,
+            EventKind::Saved { .. } => self.disk_writes += 1,
+            EventKind::Fired { .. } => self.timers += 1,
+            EventKind::Client(report) => self.add_client_report(record.who, report),
+            EventKind::Noted(event) => self.add_protocol_event(event),
+            // Other records are not counted. Sends and syncs would count twice: a message is
+            // counted when it is delivered or dropped, and a disk write when it is issued.
+            _ => {}
+        }
+    }
+
+    fn add_client_report(&mut self, reporter: Option<Address>, report: &ClientReport) {
+        // A monitor's probe is not a client request. It is counted when it is delivered.
+        if matches!(reporter, Some(Address::Monitor(_))) {
+            return;
+        }
+        match report {
+            ClientReport::Called { .. } => self.requests += 1,
+            ClientReport::Returned { .. } => self.responses += 1,
+            ClientReport::Retried { .. } => self.retries += 1,
+            _ => {}
+        }
+    }
+
+    fn add_protocol_event(&mut self, event: &ProtocolEvent) {
+        match event {
+            ProtocolEvent::Contained { by, .. } => {
+                self.contained += 1;
                 self.contained_by = by;
-                &mut self.contained
             }
-            EventKind::Client(ClientReport::Retried { .. }) => &mut self.retries,
-            EventKind::Noted(ProtocolEvent::Holds(_) | ProtocolEvent::Stored { .. }) => {
-                &mut self.store_updates
-            }
-            EventKind::Noted(
-                ProtocolEvent::Appended { .. }
-                | ProtocolEvent::Prepared { .. }
-                | ProtocolEvent::Decided { .. },
-            ) => &mut self.log_updates,
-            EventKind::Noted(_) => &mut self.state_changes,
-            _ => return,
-        };
-        *counter += 1;
+            ProtocolEvent::Holds(_) | ProtocolEvent::Stored { .. } => self.store_updates += 1,
+            ProtocolEvent::Appended { .. }
+            | ProtocolEvent::Prepared { .. }
+            | ProtocolEvent::Decided { .. } => self.log_updates += 1,
+            _ => self.state_changes += 1,
+        }
     }
 
     fn total(&self) -> usize {

@@ -58,6 +58,10 @@ impl Taxonomy {
         &DESCRIPTIONS[self.selected]
     }
 
+    const fn table_has_focus(&self) -> bool {
+        self.selected_row.is_some()
+    }
+
     /// Returns the index of the table column of the selected failure class.
     pub(super) fn column(&self) -> usize {
         tolerance::classes().position(|class| class.digit == self.description().digit).unwrap_or(0)
@@ -71,21 +75,33 @@ impl Taxonomy {
     /// Selects a failure class by its index in screen order.
     pub(in crate::tui) fn select(&mut self, index: usize) {
         self.selected = index.min(DESCRIPTIONS.len() - 1);
-        self.selected_row = None;
+        self.focus_classes();
     }
 
     pub(super) fn move_selection(&mut self, direction: Arrow) {
+        match self.selected_row {
+            Some(row) => self.move_in_table(row, direction),
+            None => self.move_in_classes(direction),
+        }
+    }
+
+    fn move_in_classes(&mut self, direction: Arrow) {
+        match direction {
+            Arrow::Up => self.select(self.selected.saturating_sub(1)),
+            Arrow::Down => self.select(self.selected + 1),
+            Arrow::Right => self.focus_table(),
+            Arrow::Left => {}
+        }
+    }
+
+    fn move_in_table(&mut self, row: usize, direction: Arrow) {
         let last_row = protocols().len().saturating_sub(1);
-        match (self.selected_row, direction) {
-            (None, Arrow::Up) => self.select(self.selected.saturating_sub(1)),
-            (None, Arrow::Down) => self.select(self.selected + 1),
-            (None, Arrow::Right) => self.selected_row = Some(0),
-            (None, Arrow::Left) => {}
-            (Some(row), Arrow::Up) => self.selected_row = Some(row.saturating_sub(1)),
-            (Some(row), Arrow::Down) => self.selected_row = Some((row + 1).min(last_row)),
+        match direction {
+            Arrow::Up => self.selected_row = Some(row.saturating_sub(1)),
+            Arrow::Down => self.selected_row = Some((row + 1).min(last_row)),
             // The table's columns are ordered by each class's digit key, so the neighbouring column
             // is the class with the next or previous digit.
-            (Some(_), Arrow::Left | Arrow::Right) => {
+            Arrow::Left | Arrow::Right => {
                 let digit = self.description().digit as u8;
                 let neighbour = if direction == Arrow::Left { digit - 1 } else { digit + 1 };
                 self.selected = class_index(char::from(neighbour)).unwrap_or(self.selected);
@@ -93,14 +109,22 @@ impl Taxonomy {
         }
     }
 
+    const fn focus_table(&mut self) {
+        self.selected_row = Some(0);
+    }
+
+    const fn focus_classes(&mut self) {
+        self.selected_row = None;
+    }
+
     /// Returns the footer label for the Enter key.
     pub(super) const fn enter_label(&self) -> &'static str {
-        if self.selected_row.is_some() { "open the run" } else { "inject" }
+        if self.table_has_focus() { "open the run" } else { "inject" }
     }
 
     /// Lists the commands that only the taxonomy screen has.
     pub(super) fn offers(&self) -> Vec<Offer> {
-        let other = if self.selected_row.is_some() { "classes" } else { "tolerance" };
+        let other = if self.table_has_focus() { "classes" } else { "tolerance" };
         let mut offers = vec![
             Offer::new(&[SWITCH_FOCUS], other, "Switches between the classes and the table."),
             Offer::of(Command::ClassLesson, "lesson"),
@@ -118,9 +142,8 @@ impl Taxonomy {
             Command::Action(Action::Class(digit)) => {
                 self.selected = class_index(digit).unwrap_or(0);
             }
-            // If the table has the focus, either command returns it to the classes.
-            SWITCH_FOCUS | Command::BACK if self.selected_row.is_some() => self.selected_row = None,
-            SWITCH_FOCUS => self.selected_row = Some(0),
+            SWITCH_FOCUS | Command::BACK if self.table_has_focus() => self.focus_classes(),
+            SWITCH_FOCUS => self.focus_table(),
             Command::ClassLesson => {
                 let lesson = builtin_content::open_example(&description.term().see);
                 return Some(BoardRequest::OpenRun(lesson));
@@ -139,9 +162,10 @@ impl Taxonomy {
     /// Handles Enter: opens the run with the worst outcome in the selected table cell or, if no
     /// cell is selected, injects a fault of the selected failure class.
     pub(super) fn open(&self) -> BoardRequest {
-        match self.selected_row {
-            Some(_) => tolerance_cells::open(self.selected_cell()),
-            None => BoardRequest::Inject(self.description().digit),
+        if self.table_has_focus() {
+            tolerance_cells::open(self.selected_cell())
+        } else {
+            BoardRequest::Inject(self.description().digit)
         }
     }
 }

@@ -111,7 +111,7 @@ impl Taxonomy {
             let (_, table) = split_top(lower, gap);
             self.draw_table(theme, table, buf);
             self.draw_classes_and_panel(context, Command::OPEN, upper, buf, drawn);
-        } else if self.selected_row.is_some() {
+        } else if self.table_has_focus() {
             // The table and the classes do not both fit, so show the one that has the focus.
             let (table, panel) = split_top(body, (body.height * 3 / 5).min(TABLE_MAX));
             self.draw_table(theme, table, buf);
