@@ -6,9 +6,10 @@
 //! is an index into a service's list of dependencies.
 
 use super::config_value_types::Named;
+use super::instance::readiness::Readiness;
 use super::instance::state::DependencyState;
-use super::{KeepsSpec, NeedSpec, PartSpec, ResolvedService, ServiceGraph, State};
-use crate::sim::Address;
+use super::{CheckSpec, KeepsSpec, NeedSpec, PartSpec, ResolvedService, ServiceGraph, State};
+use crate::sim::{Address, Span, SpanRange};
 
 impl<T> Named<T> {
     pub(super) fn len(&self) -> usize {
@@ -47,6 +48,29 @@ impl PartSpec {
     }
 }
 
+impl CheckSpec {
+    pub(super) const fn interval(&self) -> Span {
+        self.every
+    }
+
+    pub(super) const fn failure_threshold(&self) -> u16 {
+        self.misses
+    }
+
+    /// Returns the time without a health report after which callers stop using an instance.
+    pub(super) fn report_timeout(&self) -> Span {
+        self.within()
+    }
+
+    pub(super) const fn withdraw_delay(&self) -> &SpanRange {
+        &self.holds
+    }
+
+    pub(super) const fn restore_delay(&self) -> &SpanRange {
+        &self.back
+    }
+}
+
 impl ResolvedService {
     pub(super) fn instances(&self) -> impl Iterator<Item = Address> + use<> {
         self.copies()
@@ -74,6 +98,14 @@ impl ServiceGraph {
 }
 
 impl State {
+    pub(super) const fn readiness(&self) -> &Readiness {
+        &self.standing
+    }
+
+    pub(super) const fn readiness_mut(&mut self) -> &mut Readiness {
+        &mut self.standing
+    }
+
     /// Returns the pool, load balancer, breaker and retry budget for the dependency at this index.
     pub(super) fn dependency_state(&self, dependency: usize) -> &DependencyState {
         &self.lines[dependency]

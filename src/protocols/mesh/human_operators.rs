@@ -26,7 +26,7 @@ impl Step<'_> {
             return self.end_incident_response();
         }
 
-        let failure_threshold = self.service.spec.check.misses;
+        let failure_threshold = self.service.spec.check.failure_threshold();
         let operators = &mut self.state.people;
         operators.misses = operators.misses.saturating_add(1);
         if operators.misses < failure_threshold || operators.at_work {
@@ -82,7 +82,7 @@ impl Step<'_> {
     }
 
     pub fn try_tools_later(&mut self) {
-        let monitoring_interval = self.service.spec.check.every;
+        let monitoring_interval = self.service.spec.check.interval();
         self.arm(Timer::Tools, monitoring_interval);
     }
 

@@ -2,10 +2,6 @@
 //!
 //! The trace stores each message as a `MessageSummary`: one of the `MessageKind`s below, and up to
 //! four numbers, which the kind's `fields` name.
-//!
-//! The names of kinds and fields appear in saved traces. In `fields`, `number` is the call ID and
-//! `copies` a number of instances. The others in a response are flags: `lacking` (degraded), `old`
-//! (stale), `busy` (overloaded) and `limit` (too many connections).
 
 use super::Control;
 use super::resolved_graph::Kind;
@@ -125,7 +121,9 @@ impl Answer {
     }
 }
 
-/// A request.
+// The names of kinds and fields appear in saved traces, so they cannot change.
+
+/// A request. Here and in the kinds below, `number` is the call ID.
 pub static REQUEST: MessageKind =
     MessageKind { name: "Call", glyph: '→', nature: MessageClass::Request, fields: &["number"] };
 /// A request that has a named type, such as `checkout`.
@@ -135,14 +133,14 @@ pub static TYPED_REQUEST: MessageKind = MessageKind {
     nature: MessageClass::Request,
     fields: &["number", "kind"],
 };
-/// A successful response.
+/// A successful response. `lacking` is 1 if it is degraded, and `old` is 1 if it is stale.
 pub static RESPONSE: MessageKind = MessageKind {
     name: "Response",
     glyph: '←',
     nature: MessageClass::Reply,
     fields: &["number", "lacking", "old"],
 };
-/// An error response.
+/// An error response. `busy` is 1 if the cause is overload.
 pub static ERROR: MessageKind = MessageKind {
     name: "Error",
     glyph: '✗',
@@ -153,7 +151,7 @@ pub static ERROR: MessageKind = MessageKind {
 pub static HEALTH_REPORT: MessageKind =
     MessageKind { name: "Well", glyph: '∙', nature: MessageClass::Probe, fields: &[] };
 
-/// A refused connection.
+/// A refused connection. `limit` is 1 if the cause is the connection limit.
 pub(super) static REFUSED: MessageKind = MessageKind {
     name: "Refused",
     glyph: '✗',
@@ -167,7 +165,7 @@ pub(super) static LEAVING: MessageKind =
 pub(super) static LOAD: MessageKind =
     MessageKind { name: "Load", glyph: '∙', nature: MessageClass::Probe, fields: &["busy"] };
 
-/// `Message::May`, which requests approval for an admin command.
+/// `Message::May`, which requests approval for an admin command that stops `copies` instances.
 pub static APPROVAL_REQUEST: MessageKind = MessageKind {
     name: "Command?",
     glyph: '!',
@@ -216,32 +214,49 @@ const fn request_summary(call: u32, kind: Kind) -> MessageSummary {
 const fn response_summary(call: u32, status: Answer) -> MessageSummary {
     let call = call as u64;
     match status {
-        Answer::Whole => MessageSummary::new(&RESPONSE, [call, 0, 0, 0]),
-        Answer::Less => MessageSummary::new(&RESPONSE, [call, 1, 0, 0]),
-        Answer::Old => MessageSummary::new(&RESPONSE, [call, 0, 1, 0]),
-        Answer::Failed => MessageSummary::new(&ERROR, [call, 0, 0, 0]),
-        Answer::Busy => MessageSummary::new(&ERROR, [call, 1, 0, 0]),
-        Answer::Refused => MessageSummary::new(&REFUSED, [call, 0, 0, 0]),
-        Answer::TooManyConnections => MessageSummary::new(&REFUSED, [call, 1, 0, 0]),
+        Answer::Whole | Answer::Less | Answer::Old => {
+            let is_degraded = matches!(status, Answer::Less);
+            let is_stale = matches!(status, Answer::Old);
+            MessageSummary::new(&RESPONSE, [call, is_degraded as u64, is_stale as u64, 0])
+        }
+        Answer::Failed | Answer::Busy => {
+            let is_overloaded = matches!(status, Answer::Busy);
+            MessageSummary::new(&ERROR, [call, is_overloaded as u64, 0, 0])
+        }
+        Answer::Refused | Answer::TooManyConnections => {
+            let is_at_limit = matches!(status, Answer::TooManyConnections);
+            MessageSummary::new(&REFUSED, [call, is_at_limit as u64, 0, 0])
+        }
     }
 }
 
 /// Returns the long and short display labels of a message, or `None` to use the name of its kind.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
-    // A 1 in the values is a flag that `response_summary` has set.
-    Some(match (summary.kind.name, summary.values) {
-        ("Well", _) => ("healthy", "healthy"),
-        ("Call", _) => ("request", "request"),
-        ("Response", [_, 1, ..]) => ("partial response", "partial"),
-        ("Response", [_, _, 1, _]) => ("stale response", "stale"),
-        ("Response", _) => ("response", "response"),
-        ("Error", [_, 1, ..]) => ("overloaded", "busy"),
-        ("Error", _) => ("error", "error"),
-        ("Refused", [_, 1, ..]) => ("too many connections", "refused"),
-        ("Refused", _) => ("connection refused", "refused"),
-        ("Leaving", _) => ("terminating", "leaving"),
-        ("Load", _) => ("metrics", "metrics"),
-        ("Command?", _) => ("audit request", "audit"),
+    let flags = summary.values.map(|value| value == 1);
+    Some(match summary.kind.name {
+        "Well" => ("healthy", "healthy"),
+        "Call" => ("request", "request"),
+        "Response" => {
+            let [_call, is_degraded, is_stale, _] = flags;
+            if is_degraded {
+                ("partial response", "partial")
+            } else if is_stale {
+                ("stale response", "stale")
+            } else {
+                ("response", "response")
+            }
+        }
+        "Error" => {
+            let [_call, is_overloaded, ..] = flags;
+            if is_overloaded { ("overloaded", "busy") } else { ("error", "error") }
+        }
+        "Refused" => {
+            let [_call, is_at_limit, ..] = flags;
+            (if is_at_limit { "too many connections" } else { "connection refused" }, "refused")
+        }
+        "Leaving" => ("terminating", "leaving"),
+        "Load" => ("metrics", "metrics"),
+        "Command?" => ("audit request", "audit"),
         _ => return None,
     })
 }

@@ -14,7 +14,7 @@
 use super::Step;
 use super::state::{Attempt, FailedCall, Request, WorkOrigin};
 use crate::protocols::mesh::Answer;
-use crate::sim::{CallEvent, CallFailure};
+use crate::sim::{CallEvent, CallFailure, ProbeKind};
 
 impl Step<'_> {
     /// Makes the next calls of job `id`, or completes the job if none remain. Does nothing while a
@@ -39,52 +39,60 @@ impl Step<'_> {
             // holds.
             job.held_before_step = job.held_connections.len();
             let status = job.worst_status;
-            if self.dependency_at(origin, next_step).is_none() {
+            let Some(dependency) = self.dependency_at(origin, next_step) else {
                 return self.complete_job(id, Ok(status));
+            };
+            if self.is_called_in_parallel(origin, dependency) {
+                self.begin_parallel_step(id, origin, next_step);
+            } else {
+                self.begin_sequential_step(id, dependency);
             }
-            self.begin_step(id, origin, next_step);
         }
     }
 
     /// Returns the dependency at this position in a job's call order, or `None` past the end. An
     /// internal task ignores the configured order, and goes through all dependencies.
     fn dependency_at(&self, origin: WorkOrigin, position: usize) -> Option<usize> {
-        match origin {
-            // Another instance's probe is answered without any calls.
-            WorkOrigin::IncomingProbe(..) => None,
-            _ if origin.is_request() => self.service.call_order.get(position).copied(),
-            _ => (position < self.service.dependency_count()).then_some(position),
+        // Another instance's probe is answered without any calls.
+        if matches!(origin, WorkOrigin::IncomingProbe(..)) {
+            return None;
+        }
+        if origin.is_request() {
+            self.service.call_order.get(position).copied()
+        } else {
+            (position < self.service.dependency_count()).then_some(position)
         }
     }
 
-    /// Starts the step at position `first` in the call order of job `id`. Parallel calls are made
-    /// at once. Sequential ones are only counted here, and `advance_job` makes them.
-    fn begin_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
-        // Start the calls to all adjacent parallel dependencies. Internal tasks never call in
-        // parallel.
-        let mut next_step = first;
-        while let Some(dependency) = self.dependency_at(origin, next_step)
-            && origin.is_request()
-            && self.service.dependency_spec(dependency).parallel
+    /// Returns whether a job calls a dependency in parallel. Internal tasks never do.
+    fn is_called_in_parallel(&self, origin: WorkOrigin, dependency: usize) -> bool {
+        origin.is_request() && self.service.dependency_spec(dependency).parallel
+    }
+
+    /// Makes all calls of job `id` to the adjacent parallel dependencies that start at position
+    /// `first` of its call order.
+    fn begin_parallel_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
+        let mut position = first;
+        while let Some(dependency) = self.dependency_at(origin, position)
+            && self.is_called_in_parallel(origin, dependency)
         {
-            next_step += 1;
             let is_optional = self.service.dependency_spec(dependency).optional;
             for _ in 0..self.count_calls(id, dependency) {
                 self.start_call(id, dependency, is_optional);
             }
+            position += 1;
         }
-
-        // If the loop found no parallel dependency, the step consists of the single one at `first`.
-        let is_sequential = next_step == first;
-        let mut calls_left = 0;
-        if is_sequential && let Some(dependency) = self.dependency_at(origin, first) {
-            next_step += 1;
-            calls_left = self.count_calls(id, dependency);
-        }
-
         let job = self.state.jobs.get_mut(&id).expect("no call ends in the step that starts it");
-        job.next_step = next_step;
-        job.calls_left = calls_left;
+        job.next_step = position;
+    }
+
+    /// Decides how many calls job `id` makes to its next dependency. `advance_job` then makes them
+    /// one by one.
+    fn begin_sequential_step(&mut self, id: u32, dependency: usize) {
+        let call_count = self.count_calls(id, dependency);
+        let job = self.state.jobs.get_mut(&id).expect("the job is in progress");
+        job.next_step += 1;
+        job.calls_left = call_count;
     }
 
     /// Returns how many calls job `id` makes to a dependency. Probes, revalidations, lease renewals
@@ -95,12 +103,7 @@ impl Step<'_> {
         let service = self.service;
         let name = service.dependency_name(dependency);
         let is_called_once = match request.origin {
-            WorkOrigin::RunningProbe(_) if service.spec.is_operator_team() => {
-                self.monitors_dependency(dependency)
-            }
-            WorkOrigin::RunningProbe(probe) => {
-                self.probe_spec(probe).depends_on.iter().any(|checked| checked == name)
-            }
+            WorkOrigin::RunningProbe(probe) => self.is_checked_by(probe, dependency),
             WorkOrigin::CacheRevalidation => true,
             WorkOrigin::LeaseRenewal => {
                 service.spec.lease.as_ref().is_some_and(|lease| lease.from == name)
@@ -109,6 +112,16 @@ impl Step<'_> {
             _ => return self.sample_call_count(request, dependency),
         };
         u32::from(is_called_once)
+    }
+
+    /// Returns whether a probe checks a dependency. The probe of a team of operators is their
+    /// monitoring.
+    fn is_checked_by(&self, probe: ProbeKind, dependency: usize) -> bool {
+        if self.service.spec.is_operator_team() {
+            return self.monitors_dependency(dependency);
+        }
+        let name = self.service.dependency_name(dependency);
+        self.probe_spec(probe).depends_on.iter().any(|checked| checked == name)
     }
 
     /// Samples the number of calls from its mean. For example, 2.5 gives two or three.

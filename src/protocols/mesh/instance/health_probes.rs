@@ -37,7 +37,7 @@ impl<'a> Step<'a> {
             },
             _ => ProbeSpec {
                 depends_on: check.dependencies(),
-                interval: check.every,
+                interval: check.interval(),
                 timeout: check.timeout,
                 uses_worker: check.uses_worker,
                 sends_request: check.sends_request(),

@@ -253,10 +253,10 @@ impl Step<'_> {
             return;
         }
 
-        // If the consumer was down or full, a real one would not have pulled the message. Mark it
-        // as not received, and shorten its visibility timeout in order to retry soon. This holds
-        // only for a delivery of one call: with several calls, another one may have received the
-        // message.
+        // A real consumer that is down or full would not have pulled the message. So mark it as not
+        // received, and shorten its visibility timeout in order to retry soon. Do so only if the
+        // delivery is a single call. If it calls consumers `a` and `b`, and `b` is down, `a` may
+        // still have received the message.
         let was_unavailable = why != CallFailure::Error && !delivery.was_attempted;
         if was_unavailable && is_one_call(self.service, message) {
             delivery.is_received = false;

@@ -25,7 +25,7 @@ mod lifecycle;
 pub(super) mod long_outage;
 pub(super) mod message_queue;
 mod outbound_calls;
-mod readiness;
+pub(super) mod readiness;
 pub(super) mod state;
 pub(super) mod status_report;
 
@@ -70,7 +70,7 @@ impl<'a> Step<'a> {
         // of operators it is their monitoring.
         if !self.service.callers.is_empty() || spec.is_operator_team() {
             // Run the first health check at a random time within one interval.
-            self.out.arm(Timer::Beat, Span::ZERO..=spec.check.every);
+            self.out.arm(Timer::Beat, Span::ZERO..=spec.check.interval());
         }
         if let Some(command) = &spec.command {
             self.arm_unless_past(Timer::Order, command.at);
@@ -91,8 +91,7 @@ impl<'a> Step<'a> {
     fn await_first_health_reports(&mut self) {
         for dependency in 0..self.service.dependency_count() {
             let callee = self.callee(dependency);
-            // `within` is the silence that callers tolerate, and `every` the check interval.
-            let timeout = callee.spec.check.within() + callee.spec.check.every;
+            let timeout = callee.spec.check.report_timeout() + callee.spec.check.interval();
             for instance in callee.instances() {
                 self.arm(Timer::Silence { need: dependency, copy: instance }, timeout);
             }

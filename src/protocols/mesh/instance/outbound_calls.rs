@@ -310,7 +310,7 @@ impl Step<'_> {
     /// keeps sending it requests, or resumes doing so.
     pub(super) fn on_healthy_report(&mut self, instance: Address) {
         let Some(dependency) = self.dependency_index_of(instance) else { return };
-        let next_report_timeout = self.callee(dependency).spec.check.within();
+        let next_report_timeout = self.callee(dependency).spec.check.report_timeout();
         self.arm(Timer::Silence { need: dependency, copy: instance }, next_report_timeout);
 
         let was_unhealthy = self.state.dependency_state_mut(dependency).balancer.join(instance);

@@ -4,10 +4,9 @@
 //! just skips the report when a check fails, and the callers count the missing reports. With a
 //! `withdraw_delay`, it counts its own failures instead, and keeps reporting until the delay ends.
 //!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
-//!
 //! After an outage, an instance with `slow_start` set admits a growing fraction of user requests.
-//! Its `Readiness` is stored in `State::standing`.
+//!
+//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
 
 use super::Step;
 use super::state::WorkOrigin;
@@ -49,6 +48,33 @@ impl Readiness {
         failed_requests: 0,
         ramp_started_at: None,
     };
+
+    /// Counts the result of a health check, and compares the failures with their threshold.
+    fn count_check(&mut self, has_passed: bool, failure_threshold: u16) -> CheckResult {
+        if has_passed {
+            self.failed_checks = 0;
+            return CheckResult::Passed;
+        }
+        self.failed_checks = self.failed_checks.saturating_add(1);
+        if self.failed_checks < failure_threshold {
+            CheckResult::FailedBelowThreshold
+        } else {
+            CheckResult::ReachedThreshold
+        }
+    }
+
+    /// Returns whether so many user requests have failed in a row that this counts as an outage.
+    const fn is_in_outage(&self) -> bool {
+        self.failed_requests >= OUTAGE_FAILURES_MIN
+    }
+}
+
+/// The result of a health check, given how many have failed in a row.
+#[derive(Clone, Copy)]
+enum CheckResult {
+    Passed,
+    FailedBelowThreshold,
+    ReachedThreshold,
 }
 
 impl Step<'_> {
@@ -56,37 +82,32 @@ impl Step<'_> {
     /// once or after the configured delay.
     pub fn on_readiness_result(&mut self, has_passed: bool) {
         let check = &self.service.spec.check;
-        let has_withdraw_delay = self.has_withdraw_delay();
-        let readiness = &mut self.state.standing;
-        readiness.failed_checks =
-            if has_passed { 0 } else { readiness.failed_checks.saturating_add(1) };
-        let failure_threshold = check.misses;
-        let is_tolerated_failure = !has_passed && readiness.failed_checks < failure_threshold;
+        let result = self.state.readiness_mut().count_check(has_passed, check.failure_threshold());
+        let is_healthy = self.state.readiness().is_healthy;
+        let should_be_healthy = match result {
+            CheckResult::Passed => true,
+            CheckResult::ReachedThreshold => false,
+            CheckResult::FailedBelowThreshold => {
+                // Without a `withdraw_delay`, a healthy instance only skips this one report. If it
+                // became unhealthy, it would have to wait for its `restore_delay` to report again.
+                let skips_report = is_healthy && !self.has_withdraw_delay();
+                if skips_report && !self.out.has_rules_of_0_7() {
+                    return;
+                }
+                // With a `withdraw_delay`, the instance stays healthy up to the threshold.
+                self.has_withdraw_delay()
+            }
+        };
 
-        // Without a `withdraw_delay`, a failure below the threshold only skips this one report.
-        // Leave the instance healthy, or it would have to wait for its `restore_delay` before it
-        // reports again.
-        if is_tolerated_failure
-            && readiness.is_healthy
-            && !has_withdraw_delay
-            && !self.out.has_rules_of_0_7()
-        {
-            return;
-        }
-
-        // With a `withdraw_delay`, the instance stays healthy until it reaches the threshold.
-        let should_be_healthy = has_passed || (has_withdraw_delay && is_tolerated_failure);
-        if should_be_healthy == readiness.is_healthy {
-            readiness.changes_at = None;
+        if should_be_healthy == is_healthy {
+            self.state.readiness_mut().changes_at = None;
         } else {
-            let restore_delay = &check.back;
-            let withdraw_delay = &check.holds;
-            let delay = if has_passed { restore_delay } else { withdraw_delay };
+            let delay = if has_passed { check.restore_delay() } else { check.withdraw_delay() };
             self.change_health_when_due(should_be_healthy, delay);
         }
 
         // `Message::Well` is the health report.
-        if self.state.standing.is_healthy && self.state.is_serving() {
+        if self.state.readiness().is_healthy && self.state.is_serving() {
             for &caller in &self.service.callers {
                 self.out.send(caller, Message::Well);
             }
@@ -94,18 +115,18 @@ impl Step<'_> {
     }
 
     fn has_withdraw_delay(&self) -> bool {
-        let SpanRange(withdraw_delay) = &self.service.spec.check.holds;
+        let SpanRange(withdraw_delay) = self.service.spec.check.withdraw_delay();
         *withdraw_delay.end() > Span::ZERO
     }
 
     /// Changes the advertised health once a delay has passed. The first call samples the delay.
     fn change_health_when_due(&mut self, is_healthy: bool, delay: &SpanRange) {
         let now = self.out.monotonic();
-        let due = match self.state.standing.changes_at {
+        let due = match self.state.readiness().changes_at {
             Some(due) => due,
             None => now + self.sample_delay(delay),
         };
-        let readiness = &mut self.state.standing;
+        let readiness = self.state.readiness_mut();
         if now < due {
             readiness.changes_at = Some(due);
             return;
@@ -147,13 +168,13 @@ impl Step<'_> {
         if self.service.spec.ramp == Span::ZERO || self.user_call(origin).is_none() {
             return;
         }
-        let readiness = &mut self.state.standing;
+        let readiness = self.state.readiness_mut();
         if !is_served {
             readiness.failed_requests = readiness.failed_requests.saturating_add(1);
             return;
         }
 
-        let ends_outage = readiness.failed_requests >= OUTAGE_FAILURES_MIN;
+        let ends_outage = readiness.is_in_outage();
         readiness.failed_requests = 0;
         if ends_outage {
             let was_ramping_up = readiness.ramp_started_at.is_some();
@@ -170,13 +191,14 @@ impl Step<'_> {
     pub fn admit_during_ramp_up(&mut self, origin: WorkOrigin) -> bool {
         let Some(call) = self.user_call(origin) else { return true };
         let Span(duration) = self.service.spec.ramp;
+        // The `slow_start` setting is off.
         if duration == 0 {
             return true;
         }
 
         // The admitted fraction is `elapsed / duration`. During an outage, it stays at its minimum.
-        let readiness = &mut self.state.standing;
-        let elapsed = if readiness.failed_requests >= OUTAGE_FAILURES_MIN {
+        let readiness = self.state.readiness_mut();
+        let elapsed = if readiness.is_in_outage() {
             0
         } else if let Some(started_at) = readiness.ramp_started_at {
             self.out.monotonic().since(started_at).0
@@ -189,8 +211,9 @@ impl Step<'_> {
             return true;
         }
 
-        // `hash % duration` is a pseudo-random point in the ramp-up. Admit the request if that
-        // point has passed, or lies in the initial part that is always admitted.
+        // Give the request a pseudo-random point in the ramp-up, and admit it if that point has
+        // passed. In a ramp-up of 30 s, a request whose point is 12 s is admitted after 12 s. One
+        // whose point is within the first second (1/30) is always admitted.
         let hash = mix(call.key());
         hash % duration < elapsed.max(duration / INITIAL_ADMISSION_DIVISOR)
     }

@@ -46,31 +46,29 @@ const fn kind(name: &'static str, class: MessageClass) -> MessageKind {
     MessageKind { name, glyph: '∙', nature: class, fields: &[] }
 }
 
-/// The name and class in the trace of each [`Control`] message, in the order of its variants.
-pub(crate) static KINDS: [MessageKind; 8] = [
-    kind("Action", MessageClass::Control),
-    kind("Fetch", MessageClass::Probe),
-    kind("Log", MessageClass::Probe),
-    kind("Promoted", MessageClass::Probe),
-    kind("StepDown", MessageClass::Control),
-    kind("Poll", MessageClass::Probe),
-    kind("Release", MessageClass::Control),
-    kind("Loaded", MessageClass::Control),
-];
+// The name and class of each `Control` message in the trace.
+pub(crate) static ACTION: MessageKind = kind("Action", MessageClass::Control);
+pub(crate) static FETCH: MessageKind = kind("Fetch", MessageClass::Probe);
+pub(crate) static LOG: MessageKind = kind("Log", MessageClass::Probe);
+pub(crate) static PROMOTED: MessageKind = kind("Promoted", MessageClass::Probe);
+pub(crate) static STEP_DOWN: MessageKind = kind("StepDown", MessageClass::Control);
+pub(crate) static POLL: MessageKind = kind("Poll", MessageClass::Probe);
+pub(crate) static UPDATE: MessageKind = kind("Release", MessageClass::Control);
+pub(crate) static LOADED: MessageKind = kind("Loaded", MessageClass::Control);
 
 impl Control {
     pub(crate) const fn summary(self) -> MessageSummary {
-        let index = match self {
-            Control::Action(_) => 0,
-            Control::Fetch => 1,
-            Control::Log(..) => 2,
-            Control::Promoted(_) => 3,
-            Control::StepDown => 4,
-            Control::Poll => 5,
-            Control::Update => 6,
-            Control::Loaded => 7,
+        let kind = match self {
+            Control::Action(_) => &ACTION,
+            Control::Fetch => &FETCH,
+            Control::Log(..) => &LOG,
+            Control::Promoted(_) => &PROMOTED,
+            Control::StepDown => &STEP_DOWN,
+            Control::Poll => &POLL,
+            Control::Update => &UPDATE,
+            Control::Loaded => &LOADED,
         };
-        MessageSummary::new(&KINDS[index], [0; 4])
+        MessageSummary::new(kind, [0; 4])
     }
 }
 
@@ -200,11 +198,13 @@ impl Step<'_> {
     }
 
     pub(super) fn on_control(&mut self, from: Address, message: Control) {
+        // An instance in a crash loop handles only the operators' actions, which can repair it.
+        if self.state.recovery.is_in_crash_loop() && !matches!(message, Control::Action(_)) {
+            return;
+        }
         let before = self.state.recovery.role();
         match message {
             Control::Action(index) => self.on_action(from, index),
-            // An instance in a crash loop handles only the operators' actions, which can repair it.
-            _ if self.state.recovery.is_in_crash_loop() => {}
             Control::Fetch => self.send_log(from),
             Control::Log(writes, as_of) => self.on_log(writes, as_of),
             Control::Promoted(writes) => self.on_promoted(from, writes),

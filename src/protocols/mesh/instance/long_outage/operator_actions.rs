@@ -120,20 +120,22 @@ impl<'a> Step<'a> {
                     self.deliver_messages();
                 }
             }
-            // This instance is a queue, and the action changes one of its consumers.
-            Action::Workers(workers) if action.on != self.service.name => {
-                if let Some(consumer) = self.service.spec.needs.index_of(&action.on) {
-                    self.state.dependency_state_mut(consumer).workers = Some(workers);
-                    self.deliver_messages();
-                }
-            }
-            Action::Workers(workers) => {
-                self.state.recovery.workers = Some(workers);
-                self.start_queued();
-            }
+            Action::Workers(workers) => self.set_workers(&action.on, workers),
             Action::Restore(duration) => self.start_restore(duration),
             Action::Promote => self.request_failback(),
             Action::Withdraw => self.withdraw_release(),
+        }
+    }
+
+    /// Sets the number of workers of the service `target`. It is either this instance's own service
+    /// or, if this instance is a queue, one of its consumers.
+    fn set_workers(&mut self, target: &str, workers: u32) {
+        if target == self.service.name {
+            self.state.recovery.workers = Some(workers);
+            self.start_queued();
+        } else if let Some(consumer) = self.service.spec.needs.index_of(target) {
+            self.state.dependency_state_mut(consumer).workers = Some(workers);
+            self.deliver_messages();
         }
     }
 
