@@ -13,8 +13,7 @@
 //! With signed orders, the columns show the one or two different orders that the commander signed.
 //!
 //! An order's *slot* is its sequence number. The diagram shows the order that the screen is
-//! following, or else the latest one that was decided. Each general also has a *card*, a box with a
-//! few facts about it.
+//! following, or else the latest one that was decided.
 
 use super::facts::order_item;
 use super::received_orders::DECIDED_ORDERS_KEPT;
@@ -75,8 +74,8 @@ fn sources(moment: &Moment<'_>, generals: &Generals) -> Vec<u16> {
     sources
 }
 
-/// What a general received or decided. The protocol itself represents retreat by `None`, but here
-/// `None` means that nothing has been received or decided.
+/// What a general received or decided. The protocol represents retreat by `None`. This type names
+/// it, so that an `Option<Plan>` is `None` only if nothing has been received or decided.
 #[derive(Clone, Copy, PartialEq)]
 enum Plan {
     Attack(Order),
@@ -136,22 +135,34 @@ impl OrderView<'_> {
         let decision = self.decision(node);
         let mut cells = Vec::new();
         for (column, plan) in self.row_plans(node).into_iter().enumerate() {
-            let is_own_column =
-                !self.generals.spec.signatures && self.sources.get(column) == Some(&node);
             cells.push(match plan {
-                // Highlight a received order that differs from the general's decision.
-                Some(plan) if decision.is_some_and(|decided| decided != plan) => {
-                    Cell::of(Tone::Bad, self.name(plan))
-                }
-                Some(plan) => Cell::plain(self.name(plan)),
-                // The commander receives nothing, and no lieutenant relays to itself.
-                None if node == self.generals.commander() || is_own_column => Cell::BLANK,
-                // The general decided without this message. Until then, it may still arrive.
-                None if decision.is_some() => Cell::of(Tone::Muted, "nothing"),
-                None => Cell::none(),
+                Some(plan) => self.plan_cell(plan, decision),
+                None => self.empty_cell(node, column, decision),
             });
         }
         cells
+    }
+
+    /// Names a plan, and highlights it if the general decided on another.
+    fn plan_cell(&self, plan: Plan, decision: Option<Plan>) -> Cell {
+        let is_overruled = decision.is_some_and(|decided| decided != plan);
+        Cell::of(if is_overruled { Tone::Bad } else { Tone::Plain }, self.name(plan))
+    }
+
+    /// Returns the cell for a column in which a general has no value.
+    fn empty_cell(&self, node: u16, column: usize, decision: Option<Plan>) -> Cell {
+        // The commander receives nothing, and no lieutenant relays to itself.
+        let is_own_column =
+            !self.generals.spec.signatures && self.sources.get(column) == Some(&node);
+        if node == self.generals.commander() || is_own_column {
+            return Cell::BLANK;
+        }
+        match decision {
+            // The general decided without this message.
+            Some(_) => Cell::of(Tone::Muted, "nothing"),
+            // The message may still arrive.
+            None => Cell::none(),
+        }
     }
 
     /// Returns a general's value for each column: what it received, and then its decision.
@@ -190,6 +201,7 @@ impl OrderView<'_> {
         agreement
     }
 
+    /// Lists the facts in a general's box on the screen.
     fn card(&self, node: u16) -> Vec<Fact> {
         let commander = self.generals.commander();
         if node == commander {
@@ -220,7 +232,11 @@ impl OrderView<'_> {
     }
 
     /// Returns the value that enters a lieutenant's vote for `source`, or `None` if nothing has
-    /// arrived from it. With more than one relay round, the value is itself a majority.
+    /// arrived from it.
+    ///
+    /// With more than one relay round, the lieutenants also relay each other's reports. Once n2 has
+    /// decided, its value for n3 is then the majority of what n3 said, and of what the other
+    /// lieutenants say that n3 said.
     fn oral_plan(&self, node: u16, source: u16) -> Option<Plan> {
         let received = self.received(node)?;
         let path = self.generals.shortest_path(source);

@@ -13,33 +13,19 @@
 //! ```
 //!
 //! The screen also has a *card* for each node: a box with up to three [`Fact`]s, such as `executed
-//! 37`. Written values are shown by name: some get letters (`A`, `B`), and the others get generated
-//! names.
-//!
-//! The *followed* topic is the request, election or other activity that the screen is showing. A
-//! *lesson* is a scripted run with explanatory text. Its *claims* are statements about cells, which
-//! are checked against the diagram. Lesson files of earlier releases must stay valid, so columns
-//! also know the names that they used to show.
+//! 37`.
 
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
 
-use super::topic::{Followed, Topic};
+pub(crate) use super::moment::Moment;
+use super::topic::Topic;
 use crate::english;
-use crate::sim::kernel::node_states::NodeStates;
-use crate::sim::names::{self, RunNames};
-use crate::sim::{
-    Address, EventId, EventKind, Instant, NodeSnapshot, Op, ProcessState, Protocol, Record, Sim,
-    Span,
-};
+use crate::sim::{Address, Span};
 
-/// Maximum number of nodes that get a row in a table.
-const ROWS_MAX: usize = 16;
 /// Maximum number of nodes that a sentence lists by name.
 const NAMES_MAX: usize = 4;
-/// Maximum number of trace records that are searched for one frame.
-const RECORDS_MAX: usize = 4_000;
 /// The most columns that each fact of a card may take, with its label.
 const FACT_WIDTHS: [usize; 3] = [13, 16, 16];
 /// The key whose value a card shows, unless the diagram is about another.
@@ -58,10 +44,10 @@ pub(crate) struct Diagram {
     pub caption: String,
     /// The rule of the protocol that a reader needs to understand the body.
     pub rule: String,
-    /// The facts on each node's card, for the first `ROWS_MAX` nodes.
+    /// The facts on each node's card. In a large cluster, only the first nodes have one.
     pub cards: Vec<Vec<Fact>>,
-    /// What the diagram is about, or `None` for the whole cluster. This is the followed topic for
-    /// as long as the nodes still have state about it.
+    /// The request, election or other activity that the diagram is about, or `None` for the whole
+    /// cluster. It matches `Moment::followed` for as long as the nodes have state about that topic.
     pub topic: Option<Topic>,
     /// How far each node lags, if the protocol reports that.
     pub frontier: Option<Frontier>,
@@ -83,8 +69,8 @@ pub(crate) struct Frontier {
 pub(crate) struct Fact {
     pub label: String,
     pub value: Cell,
-    /// Whether the value has a generated name instead of a letter. Lessons do not explain such
-    /// names, so they hide the fact.
+    /// Whether the value is shown by a generated name instead of a letter such as `A`. Lessons do
+    /// not explain generated names, so they hide the fact.
     pub has_generated_name: bool,
 }
 
@@ -155,13 +141,16 @@ pub(crate) struct Column {
     pub width: usize,
     /// Whether a narrow screen may leave the column out.
     pub is_optional: bool,
-    /// Patterns for the values that the column can show, besides `NONE`. A lesson's claim that
-    /// matches none of them is rejected. `#` is a whole number or a number of votes, `@` is a
-    /// letter, and `$` is the name of a value.
+    /// Patterns for the values that the column can show, besides `NONE`. `#` is a whole number or a
+    /// number of votes, `@` is a letter, and `$` is the name of a value: `$ in #` matches `A in 4`.
+    ///
+    /// A lesson file can state what a cell must contain. Such a statement is rejected if it matches
+    /// none of the patterns.
     pub forms: &'static [&'static str],
     /// Whether only lessons show the column, because cards show the same. It must be the last one.
     pub is_on_card: bool,
-    /// Each name in the column, with the name that it had up to release 0.4.0.
+    /// Each name in the column, with the name that it had up to release 0.4.0. Lesson files written
+    /// for those releases use the former names, and must stay valid.
     pub former_names: Vec<Rename>,
 }
 
@@ -392,154 +381,6 @@ pub(crate) struct Storage {
     pub vote: Option<(Address, u64)>,
     /// Whether a coordinator has a commit on its disk that a participant has yet to acknowledge.
     pub has_commit: Option<bool>,
-}
-
-/// A moment of a run, as far as a diagram needs it.
-#[derive(Clone, Copy)]
-pub(crate) struct Moment<'a> {
-    /// The simulation, from which `states` reads the nodes' protocol state.
-    pub world: &'a dyn Sim,
-    pub now: Instant,
-    pub nodes: &'a [NodeSnapshot],
-    /// Returns whether a node is Byzantine, so that its state proves nothing.
-    pub is_byzantine: &'a dyn Fn(Address) -> bool,
-    /// Returns whether the fault that made a node Byzantine has been healed.
-    pub is_healed: &'a dyn Fn(Address) -> bool,
-    /// The node of most interest, such as the one that the latest fault hit.
-    pub fault_target: Option<u16>,
-    pub followed: Option<&'a Followed>,
-    /// The records that prove that one node committed a transaction and another aborted it. Empty
-    /// in a lesson, and in a run without faults.
-    pub atomicity_evidence: &'a [EventId],
-    /// Looks up a record in the trace.
-    pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
-    /// The display names of the run's values.
-    pub names: RunNames<'a>,
-    pub is_in_lesson: bool,
-    /// Whether a fault may have flipped a bit, and the diagram is to show that.
-    pub shows_corruption: bool,
-    /// The first value that was chosen, which the nodes may since have lost.
-    pub first_chosen: Option<u64>,
-}
-
-impl<'a> Moment<'a> {
-    /// Returns every node's state, or `None` if the run is not one of protocol `P`.
-    pub fn states<P: Protocol>(&self) -> Option<NodeStates<'a, P>> {
-        NodeStates::of(self.world)
-    }
-
-    pub fn topic(&self) -> Option<Topic> {
-        self.followed.map(|followed| followed.topic)
-    }
-
-    /// Returns the number of the followed instance of agreement, such as a ballot or a height.
-    pub fn instance(&self) -> Option<u64> {
-        let Topic::Instance(_, number) = self.topic()? else { return None };
-        Some(number)
-    }
-
-    /// Returns the node whose liveness is the followed topic, if it is in the cluster.
-    pub fn followed_member(&self) -> Option<u16> {
-        let Topic::Member(member) = self.topic()? else { return None };
-        self.node_numbers().find(|node| *node == member)
-    }
-
-    /// Returns the followed request, with the latest record in which it was sent or arrived.
-    pub fn request(&self) -> Option<(&'a Record, Op)> {
-        let Topic::Request(client, serial) = self.topic()? else { return None };
-        for record in self.recent_records() {
-            let (sender, message) = match &record.what {
-                EventKind::Sent { detail, .. } => (record.who, detail),
-                EventKind::Delivered { from, detail } => (Some(*from), detail),
-                _ => continue,
-            };
-            if sender == Some(client)
-                && message.request_serial() == Some(serial)
-                && let Some(op) = message.asks()
-            {
-                return Some((record, op));
-            }
-        }
-        None
-    }
-
-    /// Lists the numbers of all nodes.
-    pub fn node_numbers(&self) -> impl Iterator<Item = u16> + Clone + use<> {
-        1..=self.nodes.len() as u16
-    }
-
-    /// Returns whether a node is up, paused or down.
-    pub fn process_state(&self, node: u16) -> ProcessState {
-        self.nodes[usize::from(node - 1)].life
-    }
-
-    /// Lists the nodes that are neither crashed nor Byzantine.
-    pub fn correct_nodes(&self) -> impl Iterator<Item = u16> + Clone {
-        self.node_numbers().filter(|node| {
-            self.process_state(*node) != ProcessState::Down
-                && !(self.is_byzantine)(Address::Node(*node))
-        })
-    }
-
-    /// Lists the latest trace records, newest first.
-    pub fn recent_records(&self) -> impl Iterator<Item = &'a Record> {
-        self.latest(RECORDS_MAX)
-    }
-
-    /// Lists up to `count` trace records, newest first.
-    pub fn latest(&self, count: usize) -> impl Iterator<Item = &'a Record> {
-        let ids = (0..self.world.next_record().0).rev().take(count);
-        ids.map_while(|id| (self.record)(EventId(id)))
-    }
-
-    /// Collects each node's lag. Returns `None` in a lesson, whose text describes the cards without
-    /// lags.
-    pub fn frontier(
-        &self,
-        proposer: Option<u16>,
-        unit: &'static str,
-        lag: impl Fn(u16) -> u64,
-    ) -> Option<Frontier> {
-        if self.is_in_lesson {
-            return None;
-        }
-        let lags = self.node_numbers().take(ROWS_MAX).map(lag).collect();
-        Some(Frontier { proposer: proposer.map(Address::Node), lags, unit })
-    }
-
-    /// Builds a card for each of the first `ROWS_MAX` nodes.
-    pub fn cards(&self, facts: impl Fn(u16) -> Vec<Fact>) -> Vec<Vec<Fact>> {
-        self.node_numbers().take(ROWS_MAX).map(facts).collect()
-    }
-
-    /// Creates the fact for a node's value of `CARD_KEY`: `k1 = A`.
-    pub fn stored(&self, value: Option<u64>) -> Fact {
-        let name = value.map(|value| self.names.value(value));
-        let has_generated_name =
-            value.is_some_and(|value| names::letter(self.names.lettered, value).is_none());
-        Fact { has_generated_name, ..Fact::or_none(format!("k{CARD_KEY} ="), name) }
-    }
-
-    /// Shows a replica's value of a key, and whether any replica has a newer one.
-    pub fn replica_facts(&self, key: u64, value: Option<u64>, is_behind: bool) -> Vec<Fact> {
-        let age = if is_behind { Cell::plain("old") } else { Cell::of(Tone::Good, "current") };
-        let name = value.map(|value| self.names.value(value));
-        vec![Fact::or_none("holds", name), Fact::new(format!("k{key} is"), age)]
-    }
-
-    /// Builds a table with a row for each of the first `ROWS_MAX` nodes. If `fault_target` is not
-    /// among them, it gets the first row, and the last of the others is left out.
-    pub fn table(&self, columns: Vec<Column>, cells: impl Fn(u16) -> Vec<Cell>) -> Body {
-        let mut nodes: Vec<u16> = self.node_numbers().take(ROWS_MAX).collect();
-        if let Some(target) = self.fault_target
-            && usize::from(target) > ROWS_MAX
-        {
-            nodes.insert(0, target);
-            nodes.truncate(ROWS_MAX);
-        }
-        let rows = nodes.into_iter().map(|node| (Address::Node(node), cells(node))).collect();
-        Body::Table(Table { columns, rows })
-    }
 }
 
 /// Lists the nodes as `names` does, and appends the verb that agrees with them: `n1 awaits`, `n1

@@ -7,6 +7,7 @@ pub mod fault_bounds;
 pub(crate) mod former_labels;
 pub mod kv_store;
 pub(crate) mod leader_rotation;
+mod moment;
 pub(crate) mod quorum_and_timeout_summary;
 pub(crate) mod topic;
 pub(crate) mod transaction_diagram;

@@ -10,10 +10,8 @@
 //! n3   not voted       –      6        0
 //! ```
 //!
-//! Each node also has a *card*, a box on the screen with a few facts about it. The screen can
-//! *follow* one client request, and the table then shows that request's transaction. A *lesson* is
-//! a scripted run with explanatory text. A transaction is *in doubt* at a participant that has
-//! voted yes and does not know the outcome.
+//! A transaction is *in doubt* at a participant that has voted yes and does not know the outcome.
+//! If the screen follows one client request, the table shows that request's transaction.
 
 use super::defer_until_durable::DeferredEvents;
 use super::diagram::{Cell, Column, Diagram, Fact, Moment, Tone, nodes_that};
@@ -56,6 +54,22 @@ struct Decision {
 struct Disagreement {
     committer: u16,
     aborter: u16,
+}
+
+/// Which of a node's locks a cell shows.
+#[derive(Clone, Copy)]
+enum ShownLocks {
+    All,
+    HeldBy(CallId),
+}
+
+impl ShownLocks {
+    fn includes(self, transaction: CallId) -> bool {
+        match self {
+            ShownLocks::All => true,
+            ShownLocks::HeldBy(holder) => holder == transaction,
+        }
+    }
 }
 
 impl Transactions<'_> {
@@ -102,8 +116,11 @@ impl Transactions<'_> {
         Some(decided.max().unwrap_or(first_attempt))
     }
 
-    /// Chooses the transaction to show if none is followed: a recent one with two outcomes, the
-    /// oldest one that is undecided or in doubt, or else the latest.
+    /// Chooses the transaction to show if none is followed. In order of preference:
+    ///
+    /// 1. One that a node committed and another aborted.
+    /// 2. The oldest one that is undecided or in doubt.
+    /// 3. The one that began last.
     fn default_transaction(&self, moment: &Moment<'_>) -> Option<CallId> {
         if let Some(decision) = conflicting_decisions(moment).next() {
             return Some(decision.transaction);
@@ -122,13 +139,15 @@ impl Transactions<'_> {
     fn row(&self, moment: &Moment<'_>, node: u16, transaction: Option<CallId>) -> Vec<Cell> {
         let state = transaction.and_then(|id| self.state(moment, node, id));
 
-        // If a request is followed, show only its transaction's locks. Otherwise show all locks.
-        let lock_holder = if moment.followed.is_some() { transaction } else { None };
+        let shown_locks = match transaction {
+            Some(followed) if moment.is_following() => ShownLocks::HeldBy(followed),
+            _ => ShownLocks::All,
+        };
         // Locks stay held while the coordinator is down. Highlight them only in a lesson, because
         // elsewhere a line of text on the screen already says so.
         let is_stuck = moment.is_in_lesson && self.is_coordinator_down(moment);
         let lock_tone = if is_stuck { Tone::Bad } else { Tone::Plain };
-        let locks = self.locked_keys(node, lock_holder).map(|keys| Cell::of(lock_tone, keys));
+        let locks = self.locked_keys(node, shown_locks).map(|keys| Cell::of(lock_tone, keys));
 
         let (ended, commits) = self.outcomes(node).counts();
         vec![
@@ -139,6 +158,7 @@ impl Transactions<'_> {
         ]
     }
 
+    /// Lists the facts in a node's box on the screen.
     fn card(&self, moment: &Moment<'_>, node: u16, transaction: Option<CallId>) -> Vec<Fact> {
         let state = match transaction.and_then(|id| self.state(moment, node, id)) {
             Some(state) => shorten_for_card(state),
@@ -149,8 +169,11 @@ impl Transactions<'_> {
             Fact::new("aborts", Cell::plain(ended - commits))
         } else {
             // A lesson's card shows all of the node's locks, not only those of one transaction.
-            let lock_holder = if moment.is_in_lesson { None } else { transaction };
-            Fact::or_none("locks", self.locked_keys(node, lock_holder))
+            let shown_locks = match transaction {
+                Some(shown) if !moment.is_in_lesson => ShownLocks::HeldBy(shown),
+                _ => ShownLocks::All,
+            };
+            Fact::or_none("locks", self.locked_keys(node, shown_locks))
         };
         vec![Fact::new("", state), aborts_or_locks, Fact::new("commits", Cell::plain(commits))]
     }
@@ -177,8 +200,10 @@ impl Transactions<'_> {
     fn participant_state(&self, node: u16, transaction: CallId) -> Option<Cell> {
         let records = (self.records)(node);
         if let Some(prepared) = records.prepared.get(&transaction) {
+            if self.is_saving_vote(node, transaction) {
+                return Some(Cell::plain(SAVING));
+            }
             return Some(Cell::plain(match prepared.phase {
-                _ if self.is_saving_vote(node, transaction) => SAVING,
                 Phase::Voted => IN_DOUBT,
                 Phase::PreCommitted => "pre-committed",
             }));
@@ -197,7 +222,7 @@ impl Transactions<'_> {
         {
             return problem;
         }
-        if moment.followed.is_some() && self.is_coordinator_down(moment) {
+        if moment.is_following() && self.is_coordinator_down(moment) {
             return format!("New transactions wait for the coordinator n{}.", self.coordinator);
         }
         String::new()
@@ -248,12 +273,11 @@ impl Transactions<'_> {
             .map(|decision| decision.node)
     }
 
-    /// Names the keys that a node has locked for `holder`, or for all transactions if it is `None`.
-    fn locked_keys(&self, node: u16, holder: Option<CallId>) -> Option<String> {
+    /// Names the key that a node has locked (`k1`), or counts the keys if there are several.
+    fn locked_keys(&self, node: u16, shown: ShownLocks) -> Option<String> {
         let in_doubt = (self.records)(node).prepared.iter();
-        let mut keys = in_doubt
-            .filter(|(id, _)| holder.is_none_or(|holder| holder == **id))
-            .map(|(_, prepared)| prepared.write.key);
+        let mut keys =
+            in_doubt.filter(|(id, _)| shown.includes(**id)).map(|(_, prepared)| prepared.write.key);
         let first_key = keys.next()?;
         Some(match keys.count() {
             0 => format!("k{first_key}"),
@@ -302,11 +326,8 @@ fn columns(moment: &Moment<'_>) -> Vec<Column> {
     // The coordinator's row has a square for each participant's vote.
     let votes_width = moment.nodes.len() - 1 + " yes votes".len();
     let state = Column::new("state", votes_width.clamp(STATE_WIDTH_MIN, STATE_WIDTH_MAX));
-    let locks = if moment.followed.is_some() {
-        Column::new("locks", 9)
-    } else {
-        Column::new("all locks", 6)
-    };
+    let locks =
+        if moment.is_following() { Column::new("locks", 9) } else { Column::new("all locks", 6) };
     vec![
         state.showing(&[
             "not voted",

@@ -21,7 +21,7 @@ pub(crate) static FACTS: Facts = Facts {
     label: super::message::label,
     message,
     timer_names: &["rumour", "exchange"],
-    detailed_diagram: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     topic,
     acts_over_seconds: true,
     ..Facts::NEUTRAL

@@ -15,7 +15,9 @@
 //! | `anti_entropy.rs` | comparing whole stores |
 //! | `byzantine.rs` | message forgery and bit flips |
 //! | `corruption.rs` | which nodes hold a corrupt copy of an update |
+//! | `shown_update.rs` | which update the charts are about |
 //! | `diagram.rs` | the chart of an update's spread |
+//! | `corruption_diagram.rs` | the chart of a corrupt value's spread |
 //! | `status_report.rs` | status summary and inspector report |
 //!
 //! # The problem
@@ -73,11 +75,13 @@
 mod anti_entropy;
 mod byzantine;
 pub(crate) mod corruption;
+mod corruption_diagram;
 mod diagram;
 mod event_handlers;
 pub(crate) mod facts;
 pub(crate) mod message;
 mod rumour;
+mod shown_update;
 mod state;
 mod status_report;
 #[cfg(test)]

@@ -1,16 +1,11 @@
 //! Draws the votes that the leader collects in each phase of one view, and each replica's lock.
 //!
-//! The diagram has a table with a row for each replica, a caption, and a *card* of short facts for
-//! each replica. It shows the view that the UI follows, or else the newest one. The caption
-//! describes only the correct replicas: those that are neither crashed nor Byzantine.
+//! The diagram shows the view whose messages are on the screen (the *followed* view), or else the
+//! newest one. Its table has a row for each replica, a column for each of the three phases, and one
+//! for the locked block. The leader's row counts the votes that it has collected. Another replica's
+//! row says `voted` for its latest vote, and `done` for a phase that is over.
 //!
-//! The table has a column for each of the three phases, and one for the locked block. The leader's
-//! row counts the votes that it has collected. Another replica's row says `voted` for its latest
-//! vote, and `done` for a phase that is over.
-//!
-//! To *follow* a view is to show only its messages, and `Moment::instance` gives its number. The
-//! diagram's `frontier` says how far each node lags. `state.chain` holds the decided blocks, and
-//! `state.tree` the undecided ones. `state.promise` is the voting state that survives a crash.
+//! The caption describes only the correct replicas: those that are neither crashed nor Byzantine.
 
 use std::sync::Arc;
 
@@ -115,9 +110,10 @@ impl<'a> Cluster<'a> {
 
     /// Returns the table's columns, each with its usual width.
     ///
-    /// `showing` lists the patterns against which a lesson's claims about a cell are checked: `#`
-    /// is a number and `@` a letter. `formerly_lettered` records the letters (A, B, ...) that named
-    /// the blocks up to release 0.4.0.
+    /// `showing` lists the texts that a column can contain, with `#` for a number and `@` for a
+    /// letter.
+    /// `formerly_lettered` keeps lesson files for releases up to 0.4.0 valid, which call the
+    /// blocks A, B and so on.
     fn columns(&self) -> Vec<Column> {
         let mut columns = Vec::new();
         for phase in PHASES {
@@ -161,8 +157,10 @@ impl<'a> Cluster<'a> {
             return Cell::votes(state.vote_count(phase), self.quorum);
         }
         // A replica remembers only its last vote, and may have missed an earlier phase.
-        match state.promise.last_vote_in(self.view) {
+        let voting_state = &state.promise;
+        match voting_state.last_vote_in(self.view) {
             Some(last) if last == phase => Cell::of(Tone::Good, "voted"),
+            // Phases compare in the order in which they happen.
             Some(last) if last > phase => Cell::of(Tone::Muted, "done"),
             _ => Cell::none(),
         }
@@ -186,8 +184,8 @@ impl<'a> Cluster<'a> {
             return format!("The replicas leave view {view}. n{next_leader} leads the next one.");
         }
 
-        let timed_out: Vec<u16> =
-            self.nodes_in_view().filter(|node| self.states.state(*node).wished).collect();
+        let has_timed_out = |node: &u16| self.states.state(*node).wished;
+        let timed_out: Vec<u16> = self.nodes_in_view().filter(has_timed_out).collect();
         if !timed_out.is_empty() {
             let nodes_have = nodes_that(&timed_out, ["has", "have"]);
             return format!(
@@ -223,6 +221,7 @@ impl<'a> Cluster<'a> {
         self.moment.correct_nodes().filter(|node| self.states.state(*node).view == self.view)
     }
 
+    /// Lists the facts in a replica's box on the screen.
     fn card(&self, node: u16) -> Vec<Fact> {
         let state = self.states.state(node);
         let last_decided = state.chain.last().map(|decided| &decided.block);

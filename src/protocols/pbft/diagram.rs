@@ -1,19 +1,15 @@
 //! Draws the three phases of one request, or a view change, as each replica sees them.
 //!
-//! A diagram has a table with a row for each replica, a caption, and a *card* of short facts for
-//! each replica. The UI may *follow* a request or a view change, and the diagram then shows that.
-//! Captions describe only the correct replicas: those that are neither crashed nor Byzantine.
+//! If the screen *follows* a request or a view change, by showing only its messages, the diagram is
+//! about the same one. Captions describe only the correct replicas: those that are neither crashed
+//! nor Byzantine.
 //!
-//! The table of a request has these columns:
+//! The table of a request has a row for each replica, and these columns:
 //!
 //! - view: the replica's view, or `wants 2` while it waits for view 2 to start.
 //! - pre-prepare: the request that the replica accepted for this sequence number.
 //! - prepare, commit: how many matching votes it holds, out of a quorum.
 //! - executed: the highest sequence number that it has executed.
-//!
-//! A `Moment` is the state of the cluster at one time. A `Topic` is what the UI follows: `Instance`
-//! is one sequence number, and `Election` a view change. The `frontier` says how far each replica
-//! lags.
 
 use std::collections::BTreeSet;
 
@@ -88,7 +84,8 @@ impl Cluster<'_> {
     /// votes.
     fn followed_seq(&self) -> Option<u64> {
         let seq = self.moment.instance()?;
-        self.correct_states().all(|state| state.low() < seq).then_some(seq)
+        let is_discarded = self.correct_states().any(|state| seq <= state.low());
+        if is_discarded { None } else { Some(seq) }
     }
 
     /// Returns the lowest sequence number at which a replica is stuck, because it was sent another
@@ -118,9 +115,10 @@ impl Cluster<'_> {
 
     /// Returns the table's columns, each with its usual width.
     ///
-    /// `showing` lists the patterns against which a lesson's claims about a cell are checked: `#`
-    /// is a number and `$` the name of a value. `formerly_lettered` records the letters (A, B, ...)
-    /// that named the requests up to release 0.4.0.
+    /// `showing` lists the texts that a column can contain, with `#` for a number and `$` for a
+    /// value's name.
+    /// `formerly_lettered` keeps lesson files for releases up to 0.4.0 valid, which call the
+    /// requests A, B and so on.
     fn request_columns(&self, seq: u64) -> Vec<Column> {
         let names = self.accepted_requests(seq).map(|request| self.request_name(request));
         vec![
@@ -147,8 +145,10 @@ impl Cluster<'_> {
         ]
     }
 
-    /// Names the accepted request, and marks it if it conflicts with the first one of its view. A
-    /// pre-prepare of an earlier view has been replaced, which is no conflict.
+    /// Names the request that a replica accepted, and highlights a conflict. If the correct
+    /// replicas n2 and n3 accepted A and B in the same view, the later row (n3's) is highlighted.
+    /// Requests from different views do not conflict, because a new view replaces the earlier
+    /// pre-prepare.
     fn pre_prepare_cell(&self, state: &State, seq: u64) -> Cell {
         let Some(request) = accepted(state, seq) else { return Cell::none() };
         let first_of_view = self.accepted_requests(seq).find(|other| other.view == request.view);
@@ -197,7 +197,8 @@ impl Cluster<'_> {
         }
     }
 
-    /// Lists what the replicas have accepted for `seq`: first the correct ones, and then all.
+    /// Lists what the replicas have accepted for `seq`. The correct replicas come first, so that a
+    /// search prefers their requests. They are then listed again among all replicas.
     fn accepted_requests(&self, seq: u64) -> impl Iterator<Item = Accepted> {
         let nodes = self.moment.correct_nodes().chain(self.moment.node_numbers());
         nodes.filter_map(move |node| accepted(self.states.state(node), seq))
@@ -214,12 +215,14 @@ impl Cluster<'_> {
     fn should_show_view_change(&self) -> bool {
         match self.moment.topic() {
             Some(Topic::Election) => true,
+            // An `Instance` is the request with one sequence number.
             Some(Topic::Instance(..)) | None => false,
             // The UI follows some other activity. Show the view change once f + 1 replicas have
             // left their view, since that many make all others join them.
             Some(_) => {
                 let changing_view = self.correct_states().filter(|state| !state.active);
-                changing_view.count() >= self.pbft.weak()
+                let f_plus_one = self.pbft.weak();
+                changing_view.count() >= f_plus_one
             }
         }
     }
@@ -300,7 +303,8 @@ impl Cluster<'_> {
         self.correct_states().any(|state| state.view == self.view && state.active)
     }
 
-    /// Fills in a card, about the followed request or else the next that the replica must execute.
+    /// Lists the facts in a replica's box on the screen. They are about the followed request, or
+    /// else the next one that the replica must execute.
     fn card(&self, node: u16, followed_seq: Option<u64>) -> Vec<Fact> {
         let state = self.states.state(node);
         let seq = followed_seq.unwrap_or(state.executed + 1);

@@ -1,13 +1,8 @@
 //! Charts the suspicion level phi against the time without a heartbeat.
 //!
-//! The curve is the one that a single *observer* computes for a single *subject*. Every node also
-//! gets a *card*, a box with its suspects and its own phi for the subject. A `Moment` is the state
-//! of the run at the time that is shown.
-//!
-//! The observer is the node that monitors, and the subject is the node that it monitors. The
-//! *silence* is the time since the subject's last heartbeat. Phi grows with the silence, and the
-//! observer suspects the subject once phi reaches a threshold. `Judge::patience` is the silence at
-//! which that happens.
+//! The curve is the one that a single node, the *observer*, computes for a node that it monitors,
+//! the *subject*. Phi grows with the *silence*, the time since the subject's last heartbeat. The
+//! observer suspects the subject once phi reaches a threshold.
 
 use super::{Detector, Peer, PhiAccrual, PhiSpec};
 use crate::protocols::common::diagram::{
@@ -18,7 +13,7 @@ use crate::sim::event_and_timer_text::format_duration;
 use crate::sim::kernel::node_states::NodeStates;
 use crate::sim::{Address, ProcessState, Span};
 
-/// The subjects to try last, in order.
+/// The subjects to try, in order, if neither the screen nor a fault suggests one.
 const DEFAULT_SUBJECTS: [u16; 2] = [2, 1];
 
 type States<'a> = NodeStates<'a, PhiAccrual>;
@@ -38,6 +33,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PhiAccrual>()?;
     let observation = choose_observation(moment, &states)?;
     let Observation { spec, observer, subject, peer, silence } = observation;
+    // The silence at which phi reaches the threshold.
     let timeout = spec.judge().patience(&peer.window);
 
     let caption = format!(
@@ -64,7 +60,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
 
 /// Shows the curve of the first suspected node, by treating it as the fault's target. This is for
 /// manual mode, in which the user chooses each next event.
-pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
+pub(super) fn detailed_diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PhiAccrual>()?;
     let is_suspected = |subject: &u16| {
         moment
@@ -205,6 +201,7 @@ fn describe_suspicions(
     }
 }
 
+/// Lists the facts in a node's box on the screen: its suspects, and its own phi for the subject.
 fn card(moment: &Moment<'_>, states: &States<'_>, node: u16, subject: u16) -> Vec<Fact> {
     let suspects: Vec<Address> = states.state(node).suspects().collect();
     let phi = match Observation::of(moment, states, node, subject) {

@@ -25,7 +25,7 @@ pub(crate) static FACTS: Facts = Facts {
     label: super::label,
     message,
     timer_names: &["heartbeat", "look", "silence"],
-    detailed_diagram: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     topic,
     acts_over_seconds: true,
     ..Facts::NEUTRAL

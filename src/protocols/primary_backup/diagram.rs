@@ -1,11 +1,8 @@
 //! Shows which node holds the lease, and the fencing token that each replica has seen.
 //!
-//! The token is the number of the lease, also called its epoch. Each node gets a row in a table and
-//! a *card*, a box with a few facts. A `Moment` is the state of the run at the time that is shown.
-//!
-//! The *lock server* grants the lease, and its holder is the primary. With *fencing*, a replica
-//! rejects a primary whose token is lower than the highest that it has seen. In a node's `State`,
-//! that highest token is `fence`, and `lead` is set while the node believes that it is the primary.
+//! The lock server grants the lease, and its holder is the primary. The *token* is the number of
+//! the lease, also called its epoch. With fencing, a replica rejects a primary whose token is lower
+//! than the highest that it has seen.
 
 use super::{PrimaryBackup, PrimaryBackupSpec, State};
 use crate::protocols::common::diagram::{
@@ -45,7 +42,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
 
 /// Adds a column with the value that each replica has stored. This is for manual mode, in which the
 /// user chooses each next event.
-pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
+pub(super) fn detailed_diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PrimaryBackup>()?;
     let mut diagram = diagram(moment)?;
     let Body::Table(table) = &mut diagram.body else { return None };
@@ -96,7 +93,8 @@ impl<'a> Cluster<'a> {
         Cell::Remaining(percent.min(100))
     }
 
-    /// Lists a node's facts. `followed_key` is the key of the request that the user follows.
+    /// Lists the facts in a node's box on the screen. `followed_key` is the key of the request
+    /// whose messages the screen is showing, if any.
     fn card(&self, moment: &Moment<'_>, node: u16, followed_key: Option<u64>) -> Vec<Fact> {
         let state = self.states.state(node);
         if node == self.lock_server {
@@ -107,7 +105,8 @@ impl<'a> Cluster<'a> {
         }
 
         // Highlight an old token only on a primary, because a backup does not write with its token.
-        let is_stale_primary = state.lead.is_some() && token_of(state) < self.latest_token;
+        let acts_as_primary = state.lead.is_some();
+        let is_stale_primary = acts_as_primary && token_of(state) < self.latest_token;
         let tone = if is_stale_primary { Tone::Bad } else { Tone::Plain };
         let token = Fact::new("token", Cell::of(tone, token_of(state)));
         // If the screen follows a request, show the value of its key first. If it follows something
@@ -115,7 +114,7 @@ impl<'a> Cluster<'a> {
         let mut facts = if let Some(key) = followed_key {
             let value = state.store.read(key).map(|value| moment.names.value(value));
             vec![Fact::or_none(format!("k{key} ="), value), token]
-        } else if moment.followed.is_some() {
+        } else if moment.is_following() {
             vec![token, Fact::new("writes", Cell::plain(state.version.number))]
         } else {
             vec![token, moment.stored(state.store.read(CARD_KEY))]
@@ -164,7 +163,8 @@ impl<'a> Cluster<'a> {
 
 /// Returns the token of a primary's lease, or the highest token that a backup has seen.
 fn token_of(state: &State) -> u64 {
-    state.lead.as_ref().map_or(state.fence, |primary| primary.epoch)
+    let highest_seen = state.fence;
+    state.lead.as_ref().map_or(highest_seen, |primary| primary.epoch)
 }
 
 fn rule(spec: &PrimaryBackupSpec) -> String {

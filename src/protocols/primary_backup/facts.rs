@@ -38,7 +38,7 @@ pub(crate) static FACTS: Facts = Facts {
     ],
     trusted_timers: &["lease timeout"],
     deciding_fields: &["epoch"],
-    detailed_diagram: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     topic,
     waits: &[("lease timeout", "a lease renewal")],
     topic_words: TopicWords { election: "a failover", heartbeats: "the lease" },

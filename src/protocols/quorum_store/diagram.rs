@@ -1,9 +1,7 @@
 //! Shows each replica's value of one key, and the quorums of a read and of the write before it.
 //!
-//! The table marks the replicas of the write quorum with `W` and those of the read quorum with `R`,
-//! so that their overlap is visible. It is about the request that the user follows, or else about a
-//! recent read. Each replica also gets a *card*, a box that says whether its value is current. A
-//! `Moment` is the state of the run at the time that is shown.
+//! The table marks the replicas whose replies counted towards the write quorum with `W`, and those
+//! of the read quorum with `R`, so that their overlap is visible:
 //!
 //! ```text
 //!       k1 now     write   later read
@@ -12,8 +10,8 @@
 //! n3    A (old)    –       R
 //! ```
 //!
-//! The *followed* request is the one whose messages the screen is showing. A quorum's *members* are
-//! the replicas whose replies counted towards it.
+//! It is about the request whose messages the screen is showing (the *followed* request), or else
+//! about a recent read.
 
 use super::request_history::{
     Completed, Progress, QuorumKind, WriteThenRead, first_arrival, version_of,
@@ -42,7 +40,7 @@ struct Quorums {
     values: Option<Values>,
     /// The request that the user follows, if any.
     topic: Option<Topic>,
-    /// Says how many replies that request has. It is the caption until `values` is set.
+    /// Says how many replies the followed request has. It is the caption until `values` is set.
     progress_caption: String,
 }
 
@@ -61,6 +59,11 @@ impl Values {
         }
     }
 
+    /// Returns whether there is a write and a later read to compare stored values with.
+    const fn is_known(self) -> bool {
+        self.written.is_some()
+    }
+
     fn contains(self, value: u64) -> bool {
         self.written == Some(value) || self.read == Some(value)
     }
@@ -73,7 +76,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
 
 /// Shows the quorum of each of the latest requests, finished or not. This is for manual mode, in
 /// which the user chooses each next event.
-pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
+pub(super) fn detailed_diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<QuorumStore>()?;
     let quorums = choose_quorums(moment, &states);
     let mut diagram = quorums_diagram(moment, &states, &quorums);
@@ -126,33 +129,33 @@ fn choose_quorums(moment: &Moment<'_>, states: &States<'_>) -> Quorums {
 fn followed_quorums(moment: &Moment<'_>, store: &QuorumStore) -> Option<Quorums> {
     let (record, op) = moment.request()?;
     let key = op.key();
-    let mut quorums = Quorums { key, topic: moment.topic(), ..Quorums::default() };
-    let mut members = Vec::new();
-    if let Some(progress) = Progress::of(moment, store, record) {
-        quorums.progress_caption = describe_progress(&progress);
-        members = progress.members;
-    }
+    // There is no progress until the request has reached its coordinator.
+    let progress = Progress::of(moment, store, record);
+    let progress_caption = progress.as_ref().map(describe_progress).unwrap_or_default();
+    let members = progress.map(|progress| progress.members).unwrap_or_default();
+    let followed = Quorums { key, topic: moment.topic(), progress_caption, ..Quorums::default() };
     if matches!(op, Op::Write { .. }) {
-        quorums.writers = members;
-        return Some(quorums);
+        return Some(Quorums { writers: members, ..followed });
     }
 
-    quorums.readers = members;
-    if let Some(write) =
-        Completed::recent(moment).find(|other| other.is_write_before(key, record.id))
-    {
-        quorums.writers = write.quorum(moment, QuorumKind::write(store));
-        if let Some(read) = Completed::by_arrival(moment, record.id) {
-            quorums.values = Some(Values::of(WriteThenRead { write, read }));
-        }
-    }
-    Some(quorums)
+    let earlier_write =
+        Completed::recent(moment).find(|other| other.is_write_before(key, record.id));
+    let Some(write) = earlier_write else {
+        return Some(Quorums { readers: members, ..followed });
+    };
+    let completed_read = Completed::by_arrival(moment, record.id);
+    Some(Quorums {
+        readers: members,
+        writers: write.quorum(moment, QuorumKind::write(store)),
+        values: completed_read.map(|read| Values::of(WriteThenRead { write, read })),
+        ..followed
+    })
 }
 
 fn quorums_diagram(moment: &Moment<'_>, states: &States<'_>, quorums: &Quorums) -> Diagram {
     let store = states.protocol();
-    let copy_at = |node: u16| states.state(node).store.get(quorums.key);
-    let newest = moment.correct_nodes().filter_map(copy_at).max_by_key(|copy| copy.version);
+    let stored_at = |node: u16| states.state(node).store.get(quorums.key);
+    let newest = moment.correct_nodes().filter_map(stored_at).max_by_key(|stored| stored.version);
 
     let caption = match quorums.values {
         Some(values) => {
@@ -162,9 +165,9 @@ fn quorums_diagram(moment: &Moment<'_>, states: &States<'_>, quorums: &Quorums) 
         None => quorums.progress_caption.clone(),
     };
     let cards = moment.cards(|node| {
-        let copy = copy_at(node);
-        let is_behind = copy.map(|copy| copy.version) < newest.map(|newest| newest.version);
-        moment.replica_facts(quorums.key, copy.map(|copy| copy.value), is_behind)
+        let stored = stored_at(node);
+        let is_behind = stored.map(|stored| stored.version) < newest.map(|newest| newest.version);
+        moment.replica_facts(quorums.key, stored.map(|stored| stored.value), is_behind)
     });
     Diagram {
         frontier: None,
@@ -188,12 +191,12 @@ fn table(
     quorums: &Quorums,
     newest: Option<VersionedValue>,
 ) -> Body {
-    let copy_at = |node: u16| states.state(node).store.get(quorums.key);
+    let stored_at = |node: u16| states.state(node).store.get(quorums.key);
     let values = quorums.values.unwrap_or_default();
 
     // Lesson files from earlier releases refer to the values as `A`, `B` and so on. List the values
     // in the order in which those letters were assigned, so that such lessons still match.
-    let stored_values = moment.node_numbers().filter_map(copy_at).map(|copy| copy.value);
+    let stored_values = moment.node_numbers().filter_map(stored_at).map(|stored| stored.value);
     let shown_values = [values.written, values.read].into_iter().flatten().chain(stored_values);
     let columns = vec![
         Column::new(format!("k{} now", quorums.key), 12)
@@ -204,7 +207,8 @@ fn table(
     ];
     moment.table(columns, |node| {
         vec![
-            copy_at(node).map_or_else(Cell::none, |copy| value_cell(moment, copy, newest, values)),
+            stored_at(node)
+                .map_or_else(Cell::none, |stored| value_cell(moment, stored, newest, values)),
             member_cell(&quorums.writers, node, 'W'),
             member_cell(&quorums.readers, node, 'R'),
         ]
@@ -214,22 +218,23 @@ fn table(
 /// Shows a replica's value, with a remark if it needs one:
 ///
 /// - `old`: another replica has a higher version.
-/// - `loses`: the same, although this value's name has the higher number and so looks newer.
+/// - `loses`: another replica has a higher version, although this value's name has the higher
+///   number and so looks newer.
 /// - `newer`: it has the highest version, but is neither the written nor the read value.
 fn value_cell(
     moment: &Moment<'_>,
-    copy: VersionedValue,
+    stored: VersionedValue,
     newest: Option<VersionedValue>,
     values: Values,
 ) -> Cell {
-    let name = moment.names.value(copy.value);
+    let name = moment.names.value(stored.value);
     if let Some(newest) = newest
-        && copy.version < newest.version
+        && stored.version < newest.version
     {
-        let looks_newer = moment.names.looks_newer(copy.value, newest.value);
+        let looks_newer = moment.names.looks_newer(stored.value, newest.value);
         let remark = if looks_newer { "loses" } else { "old" };
         Cell::of(Tone::Bad, format!("{name} ({remark})"))
-    } else if values.written.is_some() && !values.contains(copy.value) {
+    } else if values.is_known() && !values.contains(stored.value) {
         Cell::plain(format!("{name} (newer)"))
     } else {
         Cell::plain(name)
@@ -263,10 +268,10 @@ fn describe_history(
 fn describe_read_value(moment: &Moment<'_>, key: u64, values: Values) -> String {
     let name = name_or_nothing(moment, values.read);
     let Values { written: Some(written), read: Some(read) } = values else { return name };
-    let has_won = read != written
+    let has_higher_version = read != written
         && version_of(moment, key, written)
             .is_some_and(|written_version| version_of(moment, key, read) > Some(written_version));
-    if !has_won {
+    if !has_higher_version {
         return name;
     }
 

@@ -23,7 +23,7 @@ pub(crate) static FACTS: Facts = Facts {
     label: super::message::label,
     message,
     timer_names: &["patience", "anti-entropy"],
-    detailed_diagram: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     waits: &[("patience", "a quorum")],
     ..Facts::NEUTRAL
 };

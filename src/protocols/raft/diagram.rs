@@ -8,8 +8,6 @@
 //! - `log`: the last entries. `2` is an entry of term 2 without a value, and `2:A` one that writes
 //!   the value named `A`.
 //! - `k1`: the applied value of key 1 (`CARD_KEY`), if any of the last entries is a write.
-//!
-//! A `Moment` is a read-only view of all nodes at one point in the run.
 
 use std::ops::RangeInclusive;
 
@@ -27,19 +25,19 @@ const ENTRIES: u64 = 12;
 const ENTRIES_WITH_VALUES: u64 = 6;
 
 /// Says which nodes are leaders, if there are several.
-fn rival_leaders(moment: &Moment<'_>) -> Option<String> {
+fn describe_rival_leaders(moment: &Moment<'_>) -> Option<String> {
     let states = moment.states::<Raft>()?;
-    let leads = |node: &u16| {
+    let is_leader = |node: &u16| {
         states.state(*node).role == Role::Leader
             && moment.process_state(*node) != ProcessState::Down
     };
-    let leaders: Vec<u16> = moment.node_numbers().filter(leads).collect();
+    let leaders: Vec<u16> = moment.node_numbers().filter(is_leader).collect();
     (leaders.len() > 1)
         .then(|| format!("{} each take themselves for the leader. ", names(&leaders)))
 }
 
 /// Builds the table and its caption. Returns `None` if the nodes do not run Raft.
-pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
+pub(super) fn detailed_diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Raft>()?;
     let last = moment.node_numbers().map(|node| states.state(node).log.last_index()).max()?;
     let tail = |count: u64| last.saturating_sub(count) + 1..=last;
@@ -75,7 +73,7 @@ pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
         topic: None,
         title: "Terms, votes and logs".to_owned(),
         body: moment.table(columns(*shown.start(), has_values), row),
-        caption: format!("{}{legend}", rival_leaders(moment).unwrap_or_default()),
+        caption: format!("{}{legend}", describe_rival_leaders(moment).unwrap_or_default()),
         rule: String::new(),
         cards: Vec::new(),
     })
@@ -110,6 +108,8 @@ fn log_labels(
         .collect()
 }
 
+/// Shows the votes that a candidate or leader has counted. `quorum` is `None` if the membership can
+/// change, and the cell is then blank.
 fn votes_cell(state: &State, process: ProcessState, quorum: Option<u16>) -> Cell {
     let counts_votes = state.role != Role::Follower && process != ProcessState::Down;
     match quorum {

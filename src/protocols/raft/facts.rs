@@ -33,7 +33,7 @@ pub(crate) static FACTS: Facts = Facts {
     timer_names: &["election timeout", "heartbeat", "check quorum"],
     rules: &[rules::LEADER_NO_OP, rules::COMMIT_OWN_TERM],
     deciding_fields: &["term"],
-    detailed_diagram: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     topic: Topic::of_log_entry,
     waits: &[("election timeout", "a leader's heartbeat")],
     ..Facts::NEUTRAL

@@ -1,12 +1,8 @@
 //! Shows what each SWIM member believes about one member, the *subject*: alive, suspect or dead.
 //!
-//! A small group is shown as a table, with a *card* of facts for each member. In a large group,
-//! each member gets a `Mark`, a symbol for its belief. The caption describes a probe in progress.
-//! A `Moment` is the state of the run at the time that is shown.
-//!
-//! A member *probes* another by pinging it, and asks *helpers* to ping it too if no ack arrives.
-//! The *followed* member is the one whose probes the screen is showing. In *manual mode*, the user
-//! chooses which message or timer comes next.
+//! A small group is shown as a table. In a large group, each member gets a `Mark`, a symbol for its
+//! belief. The caption describes a *probe* in progress: one member pings another, and asks helpers
+//! to ping it too if no ack arrives.
 
 use std::cmp::Reverse;
 
@@ -42,23 +38,21 @@ struct ShownProbe {
     is_acked: bool,
 }
 
-/// Shows the beliefs about the followed member, or else about the one that `choose_subject` picks.
+/// Shows the beliefs about the member whose probes the screen is showing, or else about the one
+/// that `choose_subject` picks.
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
     let subject = moment.followed_member().or_else(|| choose_subject(moment, &states));
     Some(beliefs_diagram(moment, &states, subject.unwrap_or(DEFAULT_SUBJECT)))
 }
 
-/// Shows the beliefs about the member that is being probed, for manual mode. In a small group, it
-/// shows the beliefs about every member.
-pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
+/// Shows the beliefs about the member that is being probed or, in a small group, about every
+/// member. This is for manual mode, in which the user chooses each next event.
+pub(super) fn detailed_diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
-    // Prefer the target of the probe by the member in `fault_target`, and else that of any probe.
-    // Then make the probed member the `fault_target`, so that the rest of the diagram favours it.
-    let probed = match moment.fault_target.and_then(|node| states.state(node).probe) {
-        Some(probe) => Some(probe.target),
-        None => choose_probe(moment, &states, None).map(|probe| probe.target),
-    };
+    let probed = probed_member(moment, &states);
+    // In manual mode, `fault_target` is the member that has just acted. Replace it, so that
+    // `choose_subject` does not favour that member.
     let about_probed = Moment { fault_target: probed, ..*moment };
     let subject = probed.or_else(|| choose_subject(&about_probed, &states));
     let mut diagram = beliefs_diagram(&about_probed, &states, subject.unwrap_or(DEFAULT_SUBJECT));
@@ -81,6 +75,21 @@ pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
         "What each member believes".clone_into(&mut diagram.title);
     }
     Some(diagram)
+}
+
+/// Returns the member that is being probed, for manual mode. If the member in `fault_target` is
+/// probing another, that probe is preferred.
+fn probed_member(moment: &Moment<'_>, states: &States<'_>) -> Option<u16> {
+    if let Some(probe) = moment.fault_target.and_then(|node| states.state(node).probe) {
+        return Some(probe.target);
+    }
+    // Any other probe might not match the messages that the screen is following.
+    if moment.is_following() {
+        return None;
+    }
+    // `false` sorts first, so a probe without an ack is preferred.
+    let probe = current_probes(moment, states).min_by_key(|probe| probe.is_acked)?;
+    Some(probe.target)
 }
 
 /// Returns a member that is wrongly declared dead, or else a suspected one, or else the target of
@@ -121,10 +130,10 @@ fn most_frequent(moment: &Moment<'_>, nodes: &mut dyn Iterator<Item = u16>) -> O
 
 /// Builds the diagram about `subject`: a table and cards for a small group, or else marks.
 fn beliefs_diagram(moment: &Moment<'_>, states: &States<'_>, subject: u16) -> Diagram {
-    let probe = choose_probe(moment, states, Some(subject));
+    let probe = choose_probe(moment, states, subject);
     let caption = match probe {
         Some(probe) => describe_probe(moment, probe),
-        None if moment.followed.is_some() => describe_suspicions(moment, states, subject),
+        None if moment.is_following() => describe_suspicions(moment, states, subject),
         None => String::new(),
     };
 
@@ -185,12 +194,16 @@ fn probe_cell(probe: Probe) -> Cell {
     Cell::plain(format!("n{}, {status}", probe.target))
 }
 
-/// Lists what `node` believes about the subject, how many peers it trusts, and its probe target.
+/// Lists the facts in a member's box on the screen: what it believes about the subject, how many
+/// peers it trusts, and its probe target.
 fn card(moment: &Moment<'_>, state: &State, node: u16, subject: u16) -> Vec<Fact> {
-    let belief = match state.health(subject) {
-        _ if node == subject => Cell::of(Tone::Muted, "itself"),
-        Health::Alive => health_cell(Health::Alive),
-        health => Cell::plain(health_name(health)),
+    let health = state.health(subject);
+    let belief = if node == subject {
+        Cell::of(Tone::Muted, "itself")
+    } else if health == Health::Alive {
+        health_cell(health)
+    } else {
+        Cell::plain(health_name(health))
     };
     let peer_count = moment.nodes.len() - 1;
     let trusted =
@@ -213,28 +226,28 @@ fn mark(moment: &Moment<'_>, states: &States<'_>, node: u16, subject: u16) -> Op
     })
 }
 
-/// Chooses one of the current probes for the caption. It prefers a probe of the subject, and then
-/// one without an ack. If the screen follows an exchange of messages, the caption must match it, so
-/// only the initiator's probe of the subject qualifies.
-fn choose_probe(
-    moment: &Moment<'_>,
-    states: &States<'_>,
-    subject: Option<u16>,
-) -> Option<ShownProbe> {
+/// Chooses the probe that the caption describes.
+fn choose_probe(moment: &Moment<'_>, states: &States<'_>, subject: u16) -> Option<ShownProbe> {
+    let mut probes = current_probes(moment, states);
+    // The caption must match the followed messages. If n1 began them by pinging the subject, only
+    // n1's probe of the subject does.
+    if let Some(followed) = moment.followed {
+        return probes.find(|probe| {
+            probe.target == subject && followed.initiator == Some(Address::Node(probe.prober))
+        });
+    }
+    // `false` sorts first, so this prefers a probe of the subject, and then one without an ack.
+    probes.min_by_key(|probe| (probe.target != subject, probe.is_acked))
+}
+
+/// Lists the probe of each correct, running member that has one.
+fn current_probes(moment: &Moment<'_>, states: &States<'_>) -> impl Iterator<Item = ShownProbe> {
     let running =
         moment.correct_nodes().filter(|node| moment.process_state(*node) == ProcessState::Up);
-    let probes = running.filter_map(|prober| {
+    running.filter_map(|prober| {
         let Probe { target, answered } = states.state(prober).probe?;
         Some(ShownProbe { prober, target, is_acked: answered })
-    });
-    let qualifies = |probe: &ShownProbe| {
-        moment.followed.is_none_or(|followed| {
-            Some(probe.target) == subject && followed.initiator == Some(Address::Node(probe.prober))
-        })
-    };
-    // `false` sorts first, so the minimum is an unacknowledged probe of the subject if there is
-    // one.
-    probes.filter(qualifies).min_by_key(|probe| (Some(probe.target) != subject, probe.is_acked))
+    })
 }
 
 /// Says how far a probe has got, as in `n1 ─ping─► n2 ─ack─► n1`.
@@ -253,7 +266,7 @@ fn describe_probe(moment: &Moment<'_>, probe: ShownProbe) -> String {
     let helpers = helpers_asked(moment, probe);
     if !helpers.is_empty() {
         format!("{ping}: no ack, so it asks {} to try.", names(&helpers))
-    } else if moment.followed.is_some() {
+    } else if moment.is_following() {
         format!("{ping}: no ack has arrived yet.")
     } else {
         format!("{ping}: no ack yet.")

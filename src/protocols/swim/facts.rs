@@ -25,7 +25,7 @@ pub(crate) static FACTS: Facts = Facts {
     message,
     timer_names: &["period", "ack timeout"],
     deciding_fields: &["target"],
-    detailed_diagram: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     topic,
     waits: &[("ack timeout", "an ack")],
     acts_over_seconds: true,

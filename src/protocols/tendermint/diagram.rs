@@ -1,15 +1,11 @@
 //! Draws the prevotes, precommits and lock of each validator at one height.
 //!
-//! The diagram has a table with a row for each validator, a caption, and a *card* of short facts
-//! for each validator. It shows the height that the UI follows, or else the newest one. The caption
-//! describes only the correct validators: those that are neither crashed nor Byzantine.
+//! The diagram shows the height whose messages are on the screen (the *followed* height), or else
+//! the newest one. A row gives a validator's round, the block with the most prevotes and the one
+//! with the most precommits, each with its count, and the block that the validator is locked on. A
+//! *nil* vote is for no block.
 //!
-//! A row gives the validator's round, the block with the most prevotes and the one with the most
-//! precommits, each with its count, and the block that the validator is locked on. A *nil* vote is
-//! for no block.
-//!
-//! To *follow* a height is to show only its messages, and `Moment::instance` gives its number. The
-//! diagram's `frontier` says how far each node lags.
+//! The caption describes only the correct validators: those that are neither crashed nor Byzantine.
 
 use std::collections::BTreeSet;
 
@@ -104,9 +100,10 @@ impl<'a> Cluster<'a> {
 
     /// Returns the table's columns, each with its usual width.
     ///
-    /// `showing` lists the patterns against which a lesson's claims about a cell are checked: `#`
-    /// is a number and `@` a letter. `formerly_lettered` records the letters (A, B, ...) that named
-    /// the blocks up to release 0.4.0.
+    /// `showing` lists the texts that a column can contain, with `#` for a number and `@` for a
+    /// letter.
+    /// `formerly_lettered` keeps lesson files for releases up to 0.4.0 valid, which call the
+    /// blocks A, B and so on.
     fn columns(&self) -> Vec<Column> {
         let blocks = self.moment.node_numbers().flat_map(|node| self.voted_and_locked_blocks(node));
         let block_names = blocks.map(|block| self.vote_name(Some(block)));
@@ -173,7 +170,7 @@ impl<'a> Cluster<'a> {
         if !accused.is_empty() {
             let culprits = names(&Vec::from_iter(accused));
             format!("{progress} There is signed evidence against {culprits}.")
-        } else if is_decided && self.moment.followed.is_some() {
+        } else if is_decided && self.moment.is_following() {
             format!("{progress} The turn to propose passes on.")
         } else {
             progress
@@ -189,15 +186,13 @@ impl<'a> Cluster<'a> {
         });
         let (_, first_block) = decisions.clone().next()?;
 
-        let mut agreeing = Vec::new();
-        let mut dissent = String::new();
-        for (node, block) in decisions {
-            if block.id() == first_block.id() {
-                agreeing.push(node);
-            } else if dissent.is_empty() {
-                dissent = format!(", but n{node} {}", self.block_name(block));
-            }
-        }
+        let agrees = |block: &Block| block.id() == first_block.id();
+        let agreeing: Vec<u16> =
+            decisions.clone().filter(|(_, block)| agrees(block)).map(|(node, _)| node).collect();
+        let dissent = match decisions.clone().find(|(_, block)| !agrees(block)) {
+            Some((node, block)) => format!(", but n{node} {}", self.block_name(block)),
+            None => String::new(),
+        };
         let nodes_have = nodes_that(&agreeing, ["has", "have"]);
         Some(format!("{nodes_have} decided block {}{dissent}.", self.block_name(first_block)))
     }
@@ -236,6 +231,7 @@ impl<'a> Cluster<'a> {
         in_phase.collect()
     }
 
+    /// Lists the facts in a validator's box on the screen.
     fn card(&self, node: u16) -> Vec<Fact> {
         let state = self.states.state(node);
         let last_decided = state.chain.last().map(|decided| self.block_name(&decided.commit.block));
@@ -250,13 +246,13 @@ impl<'a> Cluster<'a> {
     /// prevoted.
     fn latest_vote_name(&self, node: u16) -> Option<String> {
         let state = self.states.state(node);
-        // At an undecided height, the validator's stored voting state (`promise`) has its votes.
+        // At an undecided height, the validator's votes are in the state that it keeps on disk.
         if state.height() == self.height {
-            let promise = &state.promise;
-            if promise.round != state.round {
+            let voting_state = &state.promise;
+            if voting_state.round != state.round {
                 return None;
             }
-            let (block, _) = promise.precommit.or(promise.prevote)?;
+            let (block, _) = voting_state.precommit.or(voting_state.prevote)?;
             return Some(self.vote_name(block));
         }
 

@@ -2,10 +2,6 @@
 //!
 //! `Transactions` builds the diagram, as it does for two-phase commit. This file tells it where to
 //! find each node's state.
-//!
-//! A `Moment` is the state of the run at the time that is shown. In a node's `State`, `drives`
-//! holds the coordinator's undecided transactions, and `leads` those that a participant has taken
-//! over as backup coordinator.
 
 use super::{CoordinatorState, State, ThreePhaseCommit};
 use crate::protocols::common::diagram::{Cell, Diagram, Moment, nodes_that};
@@ -17,9 +13,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let protocol = states.protocol();
     let coordinator = protocol.spec.coordinator.node()?;
     let coordinator_state = states.state(coordinator);
+    let undecided = &coordinator_state.drives;
     let transactions = Transactions {
         coordinator,
-        undecided: coordinator_state.drives.keys().copied().collect(),
+        undecided: undecided.keys().copied().collect(),
         progress: &|transaction| progress_cell(protocol, coordinator_state, transaction),
         reported_outcomes: &coordinator_state.told,
         records: &|node| &states.state(node).records,

@@ -8,9 +8,7 @@
 //! ```
 //!
 //! The caption reports the furthest progress: a value that was learned, or else one that a quorum
-//! has accepted, or else a proposer's round. A *lesson* is a scripted run whose file makes
-//! statements about the cells. Files for earlier releases must stay valid, so the columns also know
-//! the letters that those releases gave the values.
+//! has accepted, or else a proposer's round.
 
 use super::Paxos;
 use super::message::{Proposal, Value};
