@@ -6,12 +6,8 @@
 //! rest from [`Facts::NEUTRAL`]. Its [`Quorum`] depends on its settings, and comes from a function
 //! in the same file.
 //!
-//! - A `Record` is one event in a run's trace, and a `MessageSummary` is a message as the trace has
-//!   it: its kind and up to four numbers.
-//! - A `Moment` gives read access to the nodes' state at one point of a run.
-//! - A *topic* is the request, election or other activity that an event belongs to.
-//! - A *switch* is an on/off setting that can change during a run.
-//! - In *manual mode*, the user chooses which message or timer comes next.
+//! The callbacks read a run's trace. A `Record` is one event in it, and a `MessageSummary` is a
+//! message as the trace has it: its kind and up to four numbers.
 
 use super::common::diagram::{Diagram, Moment, Storage};
 use super::common::topic::Topic;
@@ -65,12 +61,14 @@ pub(crate) struct Facts {
     /// suspicion does. Events that are routine in a healthy run do not count. The node may itself
     /// be faulty, and may blame a correct node.
     pub notices: fn(&Record) -> Option<Notice>,
-    /// Shows the protocol's own state. Without this, the nodes' logs are shown.
+    /// Shows the protocol's own state at one point of a run. Without this, the nodes' logs are
+    /// shown.
     pub diagram: fn(&Moment<'_>) -> Option<Diagram>,
-    /// Shows each node's local state in more detail, for manual mode. The default is `diagram`.
+    /// Shows each node's local state in more detail. This is for manual mode, in which the user
+    /// chooses each next event. The default is `diagram`.
     pub detailed_diagram: fn(&Moment<'_>) -> Option<Diagram>,
-    /// Returns the topic that a record names. If it returns `None`, the record inherits the topic
-    /// of the event that caused it.
+    /// Returns the request, election or other activity that a record belongs to. If it returns
+    /// `None`, the record inherits the topic of the event that caused it.
     pub topic: fn(&Record) -> Option<Topic>,
     /// The timeouts that the UI shows, as (timer name, what the node waits for).
     pub(super) waits: &'static [(&'static str, &'static str)],
@@ -85,7 +83,7 @@ pub(crate) struct Facts {
     /// The message fields that determine how the receiver reacts, such as `term`. The UI shows them
     /// on the message's arrow.
     pub(super) deciding_fields: &'static [&'static str],
-    /// The switches that each turn off one of the protocol's rules, to show what breaks without it.
+    /// The protocol's rules that the user can switch off during a run, to see what breaks.
     pub rules: &'static [&'static str],
     /// The names of all timers, or none if they are unknown.
     pub timer_names: &'static [&'static str],
@@ -350,7 +348,11 @@ impl Quorum {
 
     /// Returns the number of replies that complete a phase, counting the node that requests them.
     pub(crate) const fn size_of(&self, phase: Phase) -> usize {
-        self.phases[phase as usize]
+        let [to_query, to_store] = self.phases;
+        match phase {
+            Phase::Query => to_query,
+            Phase::Store => to_store,
+        }
     }
 
     /// Returns how many voters may be unreachable while writes still commit.
@@ -412,7 +414,8 @@ impl ProtocolSpec {
     }
 }
 
-/// The names and current values of a run's switches.
+/// The names and current values of a run's *switches*: the on/off settings that can change during
+/// the run.
 pub(crate) type Switches = [(&'static str, bool)];
 
 /// Returns the value of a switch, or `configured` if it is not listed.

@@ -4,7 +4,7 @@
 //! to the oracles (the property checkers) only once they are durable, which is also when they are
 //! sent.
 //!
-//! A node queues an event with `once`, and calls `say` whenever a disk write completes.
+//! A node queues an event with `defer`, and calls `emit_durable` whenever a disk write completes.
 
 use std::collections::VecDeque;
 
@@ -23,6 +23,11 @@ pub struct DeferredEvents {
 impl DeferredEvents {
     /// Holds back `event` until the disk write `write_id` is durable.
     pub fn once(&mut self, write_id: WriteId, event: ProtocolEvent) {
+        self.defer(write_id, event);
+    }
+
+    /// Holds back `event` until the disk write `write_id` is durable. Published as `once`.
+    pub(crate) fn defer(&mut self, write_id: WriteId, event: ProtocolEvent) {
         self.waiting.push_back((write_id, event));
     }
 
@@ -44,6 +49,11 @@ impl DeferredEvents {
 
     /// Emits the events for all writes up to and including `write_id`.
     pub fn say<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
+        self.emit_durable(write_id, out);
+    }
+
+    /// Emits the events for all writes up to and including `write_id`. Published as `say`.
+    pub(crate) fn emit_durable<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
         while let Some((_, event)) = self.waiting.pop_front_if(|(awaited, _)| *awaited <= write_id)
         {
             out.note(event);

@@ -67,52 +67,60 @@ pub(crate) struct Characteristics {
 
 impl Characteristics {
     pub fn of(spec: &ProtocolSpec, nodes: u16) -> Characteristics {
-        let quorum = spec.quorum(nodes).map(|quorum| (quorum.voters, quorum.needed));
-        let mut summary = Characteristics {
+        let common = Characteristics {
             facts: spec.facts(),
-            // A single node needs no other, so a quorum of one counts as none.
-            quorum: quorum.filter(|(_, needed)| *needed > 1),
+            quorum: required_quorum(spec, nodes),
             byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
             ..Characteristics::default()
         };
         match spec {
-            ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => {}
-            ProtocolSpec::Paxos(_) => summary.is_leaderless = true,
+            ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => common,
+            ProtocolSpec::Paxos(_) => Characteristics { is_leaderless: true, ..common },
             ProtocolSpec::Pbft(_) | ProtocolSpec::HotStuff(_) | ProtocolSpec::Tendermint(_) => {
-                summary.has_views = true;
+                Characteristics { has_views: true, ..common }
             }
-            ProtocolSpec::Generals(_) => summary.on_silence = Some(TimeoutReaction::Retreat),
+            ProtocolSpec::Generals(_) => {
+                Characteristics { on_silence: Some(TimeoutReaction::Retreat), ..common }
+            }
             // Two-phase and three-phase commit need every node's vote to commit a transaction. If a
             // vote is missing, three-phase commit can still finish, but only by aborting.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
-                summary.quorum_rule = QuorumRule::Unanimous;
+                Characteristics { quorum_rule: QuorumRule::Unanimous, ..common }
             }
             ProtocolSpec::PrimaryBackup(spec) => {
-                summary.lock_service = Some(spec.lock);
-                summary.detects_failures = true;
+                Characteristics { lock_service: Some(spec.lock), detects_failures: true, ..common }
             }
             ProtocolSpec::QuorumStore(spec) => {
                 let read = spec.read_size(nodes);
                 let write = spec.write_size(nodes);
-                // Use the larger size, because losing either the read or the write quorum is an
-                // error. That holds even if a sloppy quorum, which settles for fewer replicas,
-                // hides the loss.
-                let needed = usize::from(read.max(write));
-                summary.quorum =
-                    (needed > 1).then(|| ((1..=nodes).map(Address::Node).collect(), needed));
-                summary.quorum_rule = QuorumRule::ReadWrite { read, write };
-                summary.is_leaderless = true;
+                let quorum_rule = QuorumRule::ReadWrite { read, write };
+                Characteristics { quorum_rule, is_leaderless: true, ..common }
             }
             ProtocolSpec::Gossip(spec) => {
-                summary.on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
+                let on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
+                Characteristics { on_silence, ..common }
             }
-            ProtocolSpec::Swim(_) => summary.detects_failures = true,
+            ProtocolSpec::Swim(_) => Characteristics { detects_failures: true, ..common },
             ProtocolSpec::PhiAccrual(spec) => {
                 let is_phi = !matches!(spec.detector, Detector::Fixed { .. });
-                summary.on_silence = is_phi.then_some(TimeoutReaction::Phi);
-                summary.detects_failures = true;
+                let on_silence = is_phi.then_some(TimeoutReaction::Phi);
+                Characteristics { on_silence, detects_failures: true, ..common }
             }
         }
-        summary
     }
+}
+
+/// Returns the voting nodes and how many of them must be up, or `None` if no quorum is needed.
+fn required_quorum(spec: &ProtocolSpec, nodes: u16) -> Option<(Vec<Address>, usize)> {
+    let quorum = spec.quorum(nodes)?;
+    let needed = match spec {
+        // Use the larger size, because losing either the read or the write quorum is an error. It
+        // is one even if a sloppy quorum, which settles for fewer replicas, hides the loss.
+        ProtocolSpec::QuorumStore(spec) => {
+            usize::from(spec.read_size(nodes).max(spec.write_size(nodes)))
+        }
+        _ => quorum.needed,
+    };
+    // A single node needs no other, so a quorum of one counts as none.
+    if needed > 1 { Some((quorum.voters, needed)) } else { None }
 }

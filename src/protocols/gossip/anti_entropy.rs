@@ -11,7 +11,7 @@
 //! ```
 //!
 //! An initiator that only *pulls* receives updates but sends none, and one that only *pushes* does
-//! the reverse. A digest entry is also called a `line`, and its checksum a `print`.
+//! the reverse.
 
 use std::ops::RangeInclusive;
 
@@ -55,7 +55,8 @@ impl Step<'_> {
     fn next_digest(&mut self) -> Message {
         let first = self.state.cursor;
         let mut items = self.state.items.range(first..);
-        let lines = items.by_ref().take(LINES_MAX).map(|(key, item)| item.line(*key)).collect();
+        let entries =
+            items.by_ref().take(LINES_MAX).map(|(key, item)| item.digest_entry(*key)).collect();
 
         // End this digest's range just before the first key that did not fit. The next digest
         // starts at that key, or at key 0 if all keys fitted.
@@ -67,7 +68,7 @@ impl Step<'_> {
         Message::Compare {
             first,
             last,
-            lines,
+            lines: entries,
             pulls: direction.pulls(),
             pushes: direction.pushes(),
         }
@@ -121,14 +122,14 @@ impl Step<'_> {
                 }
                 continue;
             };
-            let local = item.line(key);
+            let local = item.digest_entry(key);
             if *remote == local {
                 continue;
             }
 
             // If this node has deleted the key and the peer still has an older value, remember the
             // peer. The trace then shows that the tombstone kept the value from returning.
-            let checksums_differ = remote.print != local.print;
+            let checksums_differ = remote.checksum() != local.checksum();
             if checksums_differ && self.blocks_resurrection(item, key, remote.version) {
                 self.stale_sender = Some(from);
             }

@@ -1,12 +1,11 @@
 //! A gossip node's event dispatch, and the logic shared by rumour mongering and anti-entropy.
 //!
-//! A `Claim` is a value with its version, and a `seal` is the client's signature on it. A *death
-//! certificate* is a tombstone. The *hot* rumours are the updates that a node is still spreading.
-//! `has_rules_of_0_7` selects older behaviour, to replay runs recorded by faultlab 0.7 or earlier.
-//!
 //! A client's write gets a new version (`write`), and a peer's update is compared with the stored
-//! one (`merge`). Either then goes to `store`, which saves it and starts spreading it. A
-//! `Contained` trace event says that a mechanism stopped an error from spreading.
+//! one (`merge`). Either then goes to `store`, which saves it and starts spreading it as a *hot*
+//! rumour. A value together with its version is a `Claim`. A delete is stored as a tombstone, which
+//! the paper calls a *death certificate*.
+//!
+//! `has_rules_of_0_7` selects older behaviour, to replay runs recorded by faultlab 0.7 or earlier.
 
 use super::message::{Batch, Claim, Message, Update, Version};
 use super::state::{Delta, Hot, Item, State};
@@ -54,6 +53,7 @@ impl<'a> Step<'a> {
             Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(_) => {}
         }
+        // Record that a tombstone stopped an old value from spreading.
         if let Some(from) = self.stale_sender {
             self.out.note(ProtocolEvent::Contained { by: "death certificate", from });
         }
@@ -67,9 +67,9 @@ impl<'a> Step<'a> {
         match msg {
             Message::Rumours { updates, asks } => self.on_rumours(from, &updates, asks),
             Message::Ask => self.on_pull(from),
-            Message::Feedback { heard } => self.on_feedback(&heard),
-            Message::Compare { first, last, lines, pulls, pushes } => {
-                self.on_digest(from, &(first..=last), &lines, pulls, pushes);
+            Message::Feedback { heard: feedback } => self.on_feedback(&feedback),
+            Message::Compare { first, last, lines: digest, pulls, pushes } => {
+                self.on_digest(from, &(first..=last), &digest, pulls, pushes);
             }
             Message::Updates { updates, wants } => self.on_updates(from, &updates, &wants),
         }
@@ -105,9 +105,9 @@ impl<'a> Step<'a> {
             return;
         }
 
-        let seal =
+        let signature =
             if self.gossip.spec.update_signatures { self.out.signed_request() } else { None };
-        self.store(&Update { key, claim: Claim { version, value }, seal });
+        self.store(&Update { key, claim: Claim { version, value }, seal: signature });
     }
 
     /// Returns the version for a new write to `key`. Its timestamp is the local time, raised if
@@ -119,9 +119,7 @@ impl<'a> Step<'a> {
 
     /// Merges an update from a peer, storing it if it is newer and valid.
     pub fn merge(&mut self, from: Address, update: &Update) -> MergeResult {
-        // If the stored claim is at least as new, keep it. It remains only to note whether a
-        // tombstone has blocked an old value, and whether the sender is told that its update was
-        // new.
+        // If the stored value is at least as new, keep it.
         if let Some(item) = self.state.items.get(&update.key)
             && item.claim >= update.claim
         {
@@ -130,11 +128,12 @@ impl<'a> Step<'a> {
             {
                 self.stale_sender = Some(from);
             }
+            // In synchronous mode, an update that two peers send in one round is new both times.
             let counts_as_new = item.claim == update.claim && self.arrived_this_round(item.learnt);
             return if counts_as_new { MergeResult::New } else { MergeResult::Known };
         }
 
-        if self.gossip.spec.update_signatures && !update.is_sealed() {
+        if self.gossip.spec.update_signatures && !update.has_valid_signature() {
             self.out.note(ProtocolEvent::Contained { by: "update signature", from });
             return MergeResult::Rejected;
         }
@@ -182,7 +181,7 @@ impl<'a> Step<'a> {
         self.state.newest = self.state.newest.max(claim.version);
 
         self.out.save(Delta::Put(key, item));
-        self.out.note(ProtocolEvent::Holds(update.held()));
+        self.out.note(ProtocolEvent::Holds(update.stored_version()));
         self.start_spreading(key);
     }
 

@@ -62,15 +62,26 @@ pub struct Update {
 impl Update {
     /// Returns whether the update has a client signature that matches its key and value.
     pub fn is_sealed(&self) -> bool {
-        self.seal.is_some_and(|seal| {
-            let (call, op) = *seal.value();
-            let expected = Op::Write { key: self.key, value: self.claim.value };
-            seal.signer() == call.client && op == expected
-        })
+        self.has_valid_signature()
     }
 
     /// Converts the update to the form in which it is reported to the correctness checks (oracles).
     pub fn held(&self) -> StoredVersion {
+        self.stored_version()
+    }
+}
+
+// Plain names for the published methods above.
+impl Update {
+    pub(super) fn has_valid_signature(&self) -> bool {
+        self.seal.is_some_and(|signature| {
+            let (call, op) = *signature.value();
+            let expected = Op::Write { key: self.key, value: self.claim.value };
+            signature.signer() == call.client && op == expected
+        })
+    }
+
+    pub(super) fn stored_version(&self) -> StoredVersion {
         let Claim { version: Version { stamp, by }, value } = self.claim;
         StoredVersion { key: self.key, version: (stamp, Address::Node(by)), value }
     }
@@ -84,6 +95,12 @@ pub struct DigestEntry {
     pub version: Version,
     /// A checksum of the value, which detects different values with the same version.
     pub print: u32,
+}
+
+impl DigestEntry {
+    pub(super) const fn checksum(self) -> u32 {
+        self.print
+    }
 }
 
 /// A receiver's feedback on one rumour: whether it already knew the update.
@@ -178,12 +195,12 @@ impl Message {
                 MessageSummary::new(&RUMOURS, [updates.len() as u64, key, stamp, 0])
             }
             Message::Ask => MessageSummary::new(&ASK, [0; 4]),
-            Message::Feedback { heard } => {
-                let known = heard.iter().filter(|feedback| feedback.already_known).count() as u64;
-                MessageSummary::new(&FEEDBACK, [heard.len() as u64, known, 0, 0])
+            Message::Feedback { heard: feedback } => {
+                let known = feedback.iter().filter(|entry| entry.already_known).count() as u64;
+                MessageSummary::new(&FEEDBACK, [feedback.len() as u64, known, 0, 0])
             }
-            Message::Compare { lines, .. } => {
-                MessageSummary::new(&COMPARE, [lines.len() as u64, 0, 0, 0])
+            Message::Compare { lines: digest, .. } => {
+                MessageSummary::new(&COMPARE, [digest.len() as u64, 0, 0, 0])
             }
             Message::Updates { updates, wants } => {
                 MessageSummary::new(&UPDATES, [updates.len() as u64, wants.len() as u64, 0, 0])

@@ -30,12 +30,17 @@ impl Item {
     /// Returns the key, version and value checksum that represent this item in an anti-entropy
     /// digest.
     pub const fn line(&self, key: u64) -> DigestEntry {
+        self.digest_entry(key)
+    }
+
+    /// A plain name for `line`.
+    pub(super) const fn digest_entry(&self, key: u64) -> DigestEntry {
         DigestEntry { key, version: self.claim.version, print: mix(self.claim.value) as u32 }
     }
 
     /// Converts the item to the form in which it is reported to the correctness checks (oracles).
     pub fn held(&self, key: u64) -> StoredVersion {
-        self.update(key).held()
+        self.update(key).stored_version()
     }
 }
 

@@ -216,10 +216,10 @@ impl Step<'_> {
         else {
             return self.out.ignore(Reason::NotWaiting);
         };
-        let Some(copies) = &mut primary.copies else { return self.out.ignore(Reason::HasQuorum) };
-        copies.insert(node, (version, store));
+        let Some(replies) = &mut primary.copies else { return self.out.ignore(Reason::HasQuorum) };
+        replies.insert(node, (version, store));
         // Add one for this primary's own data.
-        self.out.count(Counted::Replies, copies.len() + 1, self.protocol.majority());
+        self.out.count(Counted::Replies, replies.len() + 1, self.protocol.majority());
         self.try_finish_catch_up();
     }
 
@@ -227,13 +227,13 @@ impl Step<'_> {
     /// its own: adopts the newest version and replicates it.
     fn try_finish_catch_up(&mut self) {
         let Some(primary) = &self.state.lead else { return };
-        let Some(copies) = &primary.copies else { return };
-        if copies.len() + 1 < self.protocol.majority() {
+        let Some(replies) = &primary.copies else { return };
+        if replies.len() + 1 < self.protocol.majority() {
             return;
         }
 
-        let newest_copy = copies.iter().max_by_key(|(_, (version, _))| *version);
-        if let Some((node, (version, store))) = newest_copy
+        let newest_reply = replies.iter().max_by_key(|(_, (version, _))| *version);
+        if let Some((node, (version, store))) = newest_reply
             && *version > self.state.version
         {
             // Record that catch-up has kept this node's stale data from being served.
@@ -443,9 +443,9 @@ impl Step<'_> {
         let epoch = primary.epoch;
         let backups = self.protocol.replicas().filter(|node| *node != me);
 
-        // `copies` is set while this primary is still catching up.
-        if let Some(copies) = &primary.copies {
-            for node in backups.filter(|node| !copies.contains_key(node)) {
+        // While this primary is still catching up, it lacks replies to its `Fence`.
+        if let Some(replies) = &primary.copies {
+            for node in backups.filter(|node| !replies.contains_key(node)) {
                 self.out.send(Address::Node(node), Message::Fence { epoch });
             }
         } else {

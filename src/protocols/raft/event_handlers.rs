@@ -1,5 +1,8 @@
 //! Event dispatch and helpers shared by all Raft roles.
 //!
+//! A bare § or figure refers to the Raft paper: Ongaro and Ousterhout, "In search of an
+//! understandable consensus algorithm" (extended version).
+//!
 //! A handler updates the state in memory and then writes to disk once, before the first message
 //! that depends on the change (figure 2). The simulator holds back messages that follow a write
 //! until the write is durable.
@@ -72,21 +75,19 @@ impl<'a> Step<'a> {
             self.state.suspected.remove(&from);
             self.out.note(ProtocolEvent::Trusts(from));
         }
-        // Decide whether this message raises the node's term. A `PreVote` never does (Raft
-        // dissertation §9.6). Nor does a `RequestVote` that arrives while `ignores_candidates`
-        // holds, meaning that the leader seems alive; it is dropped (Raft dissertation §4.2.3).
-        let raises_term = match msg {
-            Message::PreVote { .. } => false,
-            Message::RequestVote { term, .. }
-                if term > self.state.term && self.ignores_candidates() =>
-            {
-                self.out.note(ProtocolEvent::Other("leader stickiness", [term, u64::from(node)]));
-                self.out.decide(DecisionKind::RefusesVote(from, Refusal::LeaderAlive));
-                return;
-            }
-            _ => msg.term() > self.state.term,
-        };
-        if raises_term {
+        // Drop a `RequestVote` for a newer term while the current leader seems alive (Raft
+        // dissertation §4.2.3).
+        if let Message::RequestVote { term, .. } = msg
+            && term > self.state.term
+            && self.ignores_candidates()
+        {
+            self.out.note(ProtocolEvent::Other("leader stickiness", [term, u64::from(node)]));
+            self.out.decide(DecisionKind::RefusesVote(from, Refusal::LeaderAlive));
+            return;
+        }
+        // A `PreVote` never raises the receiver's term (Raft dissertation §9.6).
+        let is_pre_vote = matches!(msg, Message::PreVote { .. });
+        if !is_pre_vote && msg.term() > self.state.term {
             // The message has a newer term, so adopt that term and become a follower (§5.1). If the
             // message is an `AppendEntries`, its sender is the new leader.
             let leader = matches!(msg, Message::AppendEntries { .. }).then_some(node);
@@ -123,15 +124,16 @@ impl<'a> Step<'a> {
     /// Handles the completion of a disk write. It and all earlier writes are now durable.
     fn on_saved(&mut self, write_id: WriteId) {
         // Emit the trace events of the votes that were waiting for this write.
-        self.state.deferred_votes().say(write_id, self.out);
+        self.state.deferred_votes().emit_durable(write_id, self.out);
         let synced_before = self.state.synced;
         while let Some((_, index)) = self.state.saves.pop_front_if(|(write, _)| *write <= write_id)
         {
             self.state.synced = self.state.synced.max(index);
         }
+        let own_vote_write = self.state.own_vote;
         match self.state.role {
             // The candidate's vote for itself counts once it is on disk.
-            Role::Candidate if write_id >= self.state.own_vote => {
+            Role::Candidate if write_id >= own_vote_write => {
                 let me = self.state.me;
                 self.on_vote_reply(me, self.state.term, true);
             }
@@ -271,9 +273,9 @@ impl<'a> Step<'a> {
         invariant!(self.unsaved_entries.is_empty(), "a step appends once");
         let first = self.state.log.last_index() + 1;
         self.state.log.extend(&entries);
-        for (slot, entry) in (first..).zip(entries.as_slice()) {
-            self.out
-                .note(ProtocolEvent::Appended { slot, entry: self.state.log.slot(slot, entry) });
+        for (index, entry) in (first..).zip(entries.as_slice()) {
+            let traced_entry = self.state.log.slot(index, entry);
+            self.out.note(ProtocolEvent::Appended { slot: index, entry: traced_entry });
         }
         self.unsaved_entries = entries;
     }
@@ -283,9 +285,9 @@ impl<'a> Step<'a> {
         while self.state.commit < index {
             let Some(entry) = self.state.log.get(self.state.commit + 1) else { break };
             self.state.commit += 1;
-            let slot = self.state.commit;
-            self.out
-                .note(ProtocolEvent::Decided { slot, entry: self.state.log.slot(slot, &entry) });
+            let committed_index = self.state.commit;
+            let traced_entry = self.state.log.slot(committed_index, &entry);
+            self.out.note(ProtocolEvent::Decided { slot: committed_index, entry: traced_entry });
             self.apply(&entry);
         }
     }

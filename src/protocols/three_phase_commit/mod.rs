@@ -343,46 +343,60 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Trusts(from));
         }
 
+        if is_coordinator {
+            self.deliver_to_coordinator(node, msg);
+        } else {
+            self.deliver_to_participant(node, msg);
+        }
+    }
+
+    fn deliver_to_coordinator(&mut self, from: u16, msg: Message) {
         match msg {
-            Message::Prepare(transaction, write)
-                if !is_coordinator && self.config.is_coordinator(node) =>
-            {
+            Message::Vote(transaction, yes) => self.on_vote(from, transaction, yes),
+            Message::PreAck(transaction, COORDINATOR_ROUND) => self.on_pre_ack(from, transaction),
+            Message::Outcome(transaction, commit) => self.record_outcome(transaction, commit),
+            Message::Ack(transaction) => self.on_ack(from, transaction),
+            Message::StateRequest(transaction, _) => self.on_takeover(from, transaction),
+            _ => self.deliver_to_either_role(from, msg),
+        }
+    }
+
+    fn deliver_to_participant(&mut self, from: u16, msg: Message) {
+        match msg {
+            Message::Prepare(transaction, write) if self.config.is_coordinator(from) => {
                 self.on_prepare(transaction, write);
             }
-            Message::Vote(transaction, yes) if is_coordinator => {
-                self.on_vote(node, transaction, yes);
+            Message::PreCommit(transaction, ballot) => {
+                self.on_pre_commit(from, transaction, ballot);
             }
-            Message::PreCommit(transaction, ballot) if !is_coordinator => {
-                self.on_pre_commit(node, transaction, ballot);
-            }
-            Message::PreAck(transaction, COORDINATOR_ROUND) if is_coordinator => {
-                self.on_pre_ack(node, transaction);
-            }
-            // Acks of later rounds are for a backup coordinator.
-            Message::PreAck(transaction, ballot) => {
-                self.on_termination_pre_ack(node, transaction, ballot);
-            }
-            Message::Outcome(transaction, commit) if is_coordinator => {
-                self.record_outcome(transaction, commit);
-            }
-            Message::Outcome(transaction, commit) => self.on_outcome(node, transaction, commit),
-            Message::Ack(transaction) if is_coordinator => self.on_ack(node, transaction),
-            Message::StateRequest(transaction, _) if is_coordinator => {
-                self.on_takeover(node, transaction);
-            }
+            Message::Outcome(transaction, commit) => self.on_outcome(from, transaction, commit),
             Message::StateRequest(transaction, ballot) => {
-                self.on_state_request(node, transaction, ballot);
+                self.on_state_request(from, transaction, ballot);
+            }
+            _ => self.deliver_to_either_role(from, msg),
+        }
+    }
+
+    /// Handles the termination and recovery messages that both roles treat alike. Any other message
+    /// that gets here does not fit this node's role.
+    fn deliver_to_either_role(&mut self, from: u16, msg: Message) {
+        match msg {
+            Message::PreAck(transaction, ballot) => {
+                self.on_termination_pre_ack(from, transaction, ballot);
             }
             Message::StateReply(transaction, ballot, condition) => {
-                self.on_state_reply(node, transaction, ballot, condition);
+                self.on_state_reply(from, transaction, ballot, condition);
             }
-            Message::DecisionRequest(transaction) => self.on_decision_request(node, transaction),
+            Message::DecisionRequest(transaction) => self.on_decision_request(from, transaction),
             Message::StillInDoubt(transaction, phase) => {
-                self.on_still_in_doubt(node, transaction, phase);
+                self.on_still_in_doubt(from, transaction, phase);
             }
-            Message::Ack(_) | Message::Vote(..) | Message::Prepare(..) | Message::PreCommit(..) => {
-                self.out.ignore(Reason::Invalid);
-            }
+            Message::Prepare(..)
+            | Message::Vote(..)
+            | Message::PreCommit(..)
+            | Message::Outcome(..)
+            | Message::Ack(_)
+            | Message::StateRequest(..) => self.out.ignore(Reason::Invalid),
         }
     }
 
@@ -415,7 +429,7 @@ impl Step<'_> {
 
     /// Reports a vote or an outcome to the trace once the disk write `write_id` is durable.
     fn report_when_durable(&mut self, write_id: WriteId, event: ProtocolEvent) {
-        self.state.unsaid.once(write_id, event);
+        self.state.unsaid.defer(write_id, event);
     }
 
     /// Reports a received outcome to the trace if it contradicts the one that this node recorded.
@@ -485,7 +499,7 @@ impl Protocol for ThreePhaseCommit {
             Event::Timeout(Timer::States(transaction)) => step.decide_as_backup(transaction),
             Event::Request { call, op } => step.on_request(call, op),
             // Emit the trace events that were waiting for this disk write.
-            Event::Saved(write_id) => step.state.unsaid.say(write_id, step.out),
+            Event::Saved(write_id) => step.state.unsaid.emit_durable(write_id, step.out),
         }
     }
 

@@ -10,8 +10,6 @@
 //!
 //! A participant is *in doubt* from its YES vote until it learns the outcome, and its transaction
 //! is then in `records.prepared`. `State::obeyed` holds the latest round that it has joined.
-//! `BackupCoordinator::spread` is `None` while the backup collects states, and then lists the
-//! participants that have yet to acknowledge its `PreCommit`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +17,14 @@ use super::message::{ABORTED, COMMITTED, Condition, Message};
 use super::{BackupCoordinator, Ballot, Step, Timer};
 use crate::protocols::common::transaction_participant::{Change, KnownOutcome, Phase, is_served};
 use crate::sim::{Address, CallId, Counted, DecisionKind, ProtocolEvent, Reaction, Reason};
+
+impl BackupCoordinator {
+    /// Returns whether the backup has finished collecting states, and awaits the acks of its own
+    /// `PreCommit`.
+    const fn has_sent_pre_commit(&self) -> bool {
+        self.spread.is_some()
+    }
+}
 
 impl Step<'_> {
     /// Handles the timeout of the wait for a transaction's outcome. A recovering node asks the
@@ -120,7 +126,7 @@ impl Step<'_> {
             self.out.react(Reaction::NotesDoubt);
             self.join_round(transaction, ballot);
             self.arm_decision_timer(transaction);
-        } else if backup.ballot == ballot && backup.spread.is_none() {
+        } else if backup.ballot == ballot && !backup.has_sent_pre_commit() {
             backup.states.insert(node, condition);
             self.out.count(
                 Counted::Replies,
@@ -150,8 +156,7 @@ impl Step<'_> {
     pub(super) fn decide_as_backup(&mut self, transaction: CallId) {
         let Some(backup) = self.state.leads.get(&transaction) else { return };
         let Some(prepared) = self.state.records.prepared.get(&transaction) else { return };
-        let has_sent_pre_commit = backup.spread.is_some();
-        if has_sent_pre_commit {
+        if backup.has_sent_pre_commit() {
             return self.finish_termination(transaction, COMMITTED);
         }
 
@@ -261,13 +266,11 @@ impl Step<'_> {
             self.out.react(Reaction::TellsOutcome(None));
             return self.send(node, Message::StillInDoubt(transaction, phase.unwrap_or_default()));
         }
-        // Only a participant that has not voted may abort on its own. Stay silent if the
-        // transaction is still open here, if this is the coordinator, or if its client is beyond
-        // the supported number (`is_served`).
-        if self.is_undecided(transaction)
-            || self.config.is_coordinator(self.state.me)
-            || !is_served(transaction)
-        {
+        // Only a participant that has not voted may abort on its own.
+        let is_participant = !self.config.is_coordinator(self.state.me);
+        let may_abort = is_participant && !self.is_undecided(transaction);
+        // Nodes keep no state for a client whose number is beyond the supported maximum.
+        if !may_abort || !is_served(transaction) {
             return self.out.ignore(Reason::Undecided);
         }
 

@@ -404,7 +404,7 @@ impl Step<'_> {
 
     /// Adds `event` to the trace once the disk write `write_id` is durable.
     fn note_once_durable(&mut self, write_id: WriteId, event: ProtocolEvent) {
-        self.state.unsaid.once(write_id, event);
+        self.state.unsaid.defer(write_id, event);
     }
 }
 
@@ -456,7 +456,7 @@ impl Protocol for TwoPhaseCommit {
             Event::Timeout(Timer::Decision(transaction)) => step.on_decision_timeout(transaction),
             Event::Request { call, op } => step.on_request(call, op),
             // Emit the trace events that were waiting for this write.
-            Event::Saved(write_id) => step.state.unsaid.say(write_id, step.out),
+            Event::Saved(write_id) => step.state.unsaid.emit_durable(write_id, step.out),
         }
     }
 
