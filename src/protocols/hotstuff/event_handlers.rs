@@ -1,6 +1,8 @@
 //! A `HotStuff` replica's event dispatch, persistence and block execution.
 //!
-//! The handlers are in `phases.rs` (voting) and `pacemaker.rs` (timeouts and catch-up).
+//! The handlers are in `phases.rs` (voting), `pacemaker.rs` (timeouts), `view_entry.rs` and
+//! `catch_up.rs`.
+//!
 //! `state.chain` holds the decided blocks, and `state.tree` the undecided ones. `state.promise` is
 //! the voting state that survives a crash. A *certificate* is a quorum's votes for one block in one
 //! phase, and the *pool* holds the requests that wait to be proposed.

@@ -12,7 +12,9 @@
 //! | `state.rs` | replica state |
 //! | `event_handlers.rs` | event dispatch and execution of decided blocks |
 //! | `phases.rs` | algorithm 2: leader and replica rules |
-//! | `pacemaker.rs` | view timeouts, view synchronisation and catch-up |
+//! | `pacemaker.rs` | view timeouts and retransmission |
+//! | `view_entry.rs` | entering a later view on proof that it has begun |
+//! | `catch_up.rs` | fetching decided blocks from peers |
 //! | `byzantine.rs` | message forgery and bit flips |
 //! | `invariants.rs` | internal invariants, for tests |
 //! | `status_report.rs`, `diagram.rs` | status reports and diagrams for the UI |
@@ -60,6 +62,7 @@
 //! every replica and accepts a result after `f + 1` matching replies.
 
 mod byzantine;
+mod catch_up;
 mod diagram;
 mod event_handlers;
 pub(crate) mod facts;
@@ -71,6 +74,7 @@ mod state;
 mod status_report;
 #[cfg(test)]
 mod tests;
+mod view_entry;
 
 use event_handlers::Step;
 pub use message::{

@@ -2,7 +2,7 @@
 //!
 //! `Stable` is what the replica has on disk, and a `Delta` is one write to it. `State` is what it
 //! has in memory. Its `chain` holds the decided blocks, and its `tree` the undecided ones, which
-//! may compete with each other. In field names, a *wish* is a timeout vote.
+//! may compete with each other.
 //!
 //! A *certificate* is a quorum's votes for one block in one of three phases: prepare, pre-commit
 //! and commit. A block is *prepared* once it has the first, and decided once it has the last.
@@ -275,7 +275,46 @@ impl State {
 
     /// Returns whether any request or block is waiting to be decided.
     pub fn has_work(&self) -> bool {
-        !self.pool.is_empty() || self.open().is_some() || self.waiting.is_some()
+        !self.pool.is_empty() || self.open().is_some() || self.has_pending_decision()
+    }
+
+    /// Returns whether a block has a commit certificate, but cannot be executed until its missing
+    /// ancestors arrive.
+    pub(super) const fn has_pending_decision(&self) -> bool {
+        self.waiting.is_some()
+    }
+
+    pub(super) const fn is_view_timer_armed(&self) -> bool {
+        self.times
+    }
+
+    pub(super) const fn set_view_timer_armed(&mut self, is_armed: bool) {
+        self.times = is_armed;
+    }
+
+    /// Returns whether the replica has sent a timeout vote for the current view.
+    pub(super) const fn has_timed_out(&self) -> bool {
+        self.wished
+    }
+
+    pub(super) const fn mark_timed_out(&mut self) {
+        self.wished = true;
+    }
+
+    /// Returns each replica's timeout vote with the highest view number.
+    pub(super) const fn timeout_votes(&self) -> &BTreeMap<u16, Signed<TimeoutVote>> {
+        &self.wishes
+    }
+
+    pub(super) fn store_timeout_vote(&mut self, signer: u16, vote: Signed<TimeoutVote>) {
+        self.wishes.insert(signer, vote);
+    }
+
+    /// Resets the timeout state on entering a view, and drops the timeout votes for earlier views.
+    pub(super) fn reset_timeouts(&mut self) {
+        self.wishes.retain(|_, vote| vote.value().view >= self.view);
+        self.times = false;
+        self.wished = false;
     }
 
     /// Counts the votes of one phase that this replica has collected as the leader.

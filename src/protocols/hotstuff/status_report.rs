@@ -41,10 +41,12 @@ impl HotStuff {
         ];
 
         let needed = quorum(self.nodes);
-        let has_timed_out = state.wished;
-        if has_timed_out {
-            let timeouts =
-                state.wishes.values().filter(|vote| vote.value().view == state.view).count();
+        if state.has_timed_out() {
+            let timeouts = state
+                .timeout_votes()
+                .values()
+                .filter(|vote| vote.value().view == state.view)
+                .count();
             lines.push(("timeouts", format!("{timeouts} of {needed} needed")));
         }
         if leader == state.me {

@@ -288,7 +288,7 @@ fn byzantine_messages_cannot_exhaust_memory() {
 fn divergent_chain_is_not_fetched_again() {
     let chain = |first: u32| {
         let mut blocks: Vec<Arc<Block>> = Vec::new();
-        for serial in first..first + pacemaker::CATCH_UP_BLOCKS_MAX as u32 {
+        for serial in first..first + catch_up::CATCH_UP_BLOCKS_MAX as u32 {
             blocks.push(block(blocks.last().map(|below| &**below), serial));
         }
         let proof = blocks.last().map(|last| certificate(Phase::Commit, 40, last));
@@ -300,9 +300,9 @@ fn divergent_chain_is_not_fetched_again() {
     };
     let mut node = Node::start();
     node.deliver(1, chain(1));
-    assert_eq!((node.state.height(), asks(&node)), (pacemaker::CATCH_UP_BLOCKS_MAX, 1));
+    assert_eq!((node.state.height(), asks(&node)), (catch_up::CATCH_UP_BLOCKS_MAX, 1));
     node.deliver(2, chain(101));
-    assert_eq!((node.state.height(), asks(&node)), (pacemaker::CATCH_UP_BLOCKS_MAX, 0));
+    assert_eq!((node.state.height(), asks(&node)), (catch_up::CATCH_UP_BLOCKS_MAX, 0));
 }
 
 #[test]

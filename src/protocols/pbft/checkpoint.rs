@@ -2,7 +2,7 @@
 //!
 //! A checkpoint's *mark* is its sequence number and the digest of its state. The checkpoint is
 //! *stable* once a quorum has signed the same mark, and its sequence number is then the low
-//! watermark, `State::low`.
+//! watermark.
 //!
 //! Replicas accept sequence numbers only between the low and high watermarks. A checkpoint goes
 //! through these steps:
@@ -28,13 +28,13 @@ impl Step<'_> {
     pub(super) fn take_checkpoint(&mut self) {
         let checkpoint = Checkpoint::of(self.state.executed, &self.state.store);
         let mark = checkpoint.mark;
-        if mark.seq < self.state.low() {
+        if mark.seq < self.state.low_watermark() {
             return; // Far behind the quorum's stable checkpoint.
         }
         self.state.checkpoints.insert(mark.seq, checkpoint);
         // The checkpoint became stable before this replica reached it, so it needs no more
         // signatures. Only check that the local state matches.
-        if mark.seq == self.state.low() {
+        if mark.seq == self.state.low_watermark() {
             return self.verify_local_checkpoint();
         }
 
@@ -51,7 +51,8 @@ impl Step<'_> {
             return self.report_containment("signature", from);
         };
         let seq = signed.value().seq;
-        if seq <= self.state.low() || !seq.is_multiple_of(self.pbft.spec.checkpoint_every) {
+        if seq <= self.state.low_watermark() || !seq.is_multiple_of(self.pbft.spec.checkpoint_every)
+        {
             return self.out.ignore(Reason::OutOfRange);
         }
         // A checkpoint above the high watermark suggests that this replica lags behind its signer.
@@ -90,7 +91,7 @@ impl Step<'_> {
     /// Advances the watermarks to a stable checkpoint and discards everything below it (§4.3).
     pub(super) fn stabilise(&mut self, proof: Arc<Proof>) {
         let seq = proof.mark.seq;
-        if seq <= self.state.low() {
+        if seq <= self.state.low_watermark() {
             return;
         }
         self.save(Delta::Proof(proof.clone()));
@@ -120,7 +121,7 @@ impl Step<'_> {
     /// corrupt: the replica stops serving it to others and requests the correct state. A checkpoint
     /// that was rebuilt after a restart is installed if it matches, and otherwise just discarded.
     pub(super) fn verify_local_checkpoint(&mut self) {
-        let seq = self.state.low();
+        let seq = self.state.low_watermark();
         let Some(checkpoint) = self.state.checkpoints.get(&seq).cloned() else { return };
         // A snapshot beyond the last executed request can only come from replaying the log on disk
         // (see `recovery.rs`).

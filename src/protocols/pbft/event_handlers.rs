@@ -8,8 +8,8 @@
 //! - `Timer::Complete` retransmits while anything is outstanding. `state.completing` says whether
 //!   it is armed.
 //!
-//! `state.active` is false during a view change. The *watermarks* bound the sequence numbers that a
-//! replica accepts, and `state.low()`, the last stable checkpoint, is the lower one.
+//! A replica accepts only sequence numbers between a low and a high *watermark*. The low one is the
+//! last stable checkpoint.
 
 use super::message::{Message, Statement};
 use super::state::{Delta, Slot, State, Watch};
@@ -63,12 +63,12 @@ impl Step<'_> {
     /// Returns the high watermark, which is the highest sequence number that this replica accepts
     /// (§4.2).
     pub fn high_watermark(&self) -> u64 {
-        self.state.low() + self.pbft.window()
+        self.state.low_watermark() + self.pbft.window()
     }
 
     /// Returns whether a sequence number is between the watermarks (§4.2).
     pub fn is_in_window(&self, seq: u64) -> bool {
-        self.state.low() < seq && seq <= self.high_watermark()
+        self.state.low_watermark() < seq && seq <= self.high_watermark()
     }
 
     /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
@@ -109,7 +109,7 @@ impl Step<'_> {
 
     /// Emits the replica's role in the current view to the trace.
     pub fn report_role(&mut self) {
-        let is_active_primary = self.state.active && self.is_primary();
+        let is_active_primary = !self.state.is_changing_view() && self.is_primary();
         let role = if is_active_primary { Role::Primary } else { Role::Backup };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
@@ -154,7 +154,7 @@ impl Step<'_> {
     /// the new view to start. That wait begins only once a quorum has left the old view, so that a
     /// lone replica does not keep timing out into ever higher views.
     fn awaited_event(&self) -> Watch {
-        if !self.state.active {
+        if self.state.is_changing_view() {
             let has_quorum = self.state.view_change_count() >= self.pbft.quorum();
             return if has_quorum { Watch::View(self.state.view) } else { Watch::Nothing };
         }

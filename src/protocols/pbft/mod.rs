@@ -12,6 +12,7 @@
 //! | `state.rs` | persistent and volatile state |
 //! | `event_handlers.rs` | shared helpers: sending, persistence, timers |
 //! | `normal_case.rs` | the three phases, and execution |
+//! | `votes.rs` | counting the votes for one sequence number |
 //! | `checkpoint.rs` | garbage collection and state transfer |
 //! | `view_change.rs` | replacing the primary |
 //! | `retransmission.rs` | recovery from lost messages |
@@ -102,6 +103,7 @@ mod status_report;
 #[cfg(test)]
 mod tests;
 mod view_change;
+mod votes;
 
 pub use certificates::{Decision, NewView, Opening, Prepared, Proof, ViewChange};
 use event_handlers::Step;

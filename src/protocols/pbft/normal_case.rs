@@ -13,20 +13,19 @@
 //!    prepares, and decides the request after a quorum of commits.
 //! 5. `execute` applies the decided requests in order and responds to the clients.
 //!
-//! A replica accepts only sequence numbers between two *watermarks*, of which `state.low()` is the
-//! lower. `state.active` is false during a view change. `report_containment` records in the trace
-//! which safeguard rejected a message.
+//! A replica accepts only sequence numbers between a low and a high *watermark*.
+//! `report_containment` records in the trace which safeguard rejected a message.
 
 use std::sync::Arc;
 
-use super::certificates::{Decision, Prepared};
+use super::certificates::Prepared;
 use super::event_handlers::Step;
 use super::message::{Digest, Message, Order, Phase, Request, Statement, request_id};
-use super::state::{Delta, Slot, SlotMessages, Waiting};
+use super::state::{Delta, Slot, Waiting};
 use super::{Pbft, WAITING_MAX};
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::{
-    Address, CallId, Counted, DecisionKind, Outcome, ProtocolEvent, Reaction, Reason, Signed,
+    Address, CallId, DecisionKind, Outcome, ProtocolEvent, Reaction, Reason, Signed,
     Slot as LogEntry, Until, WriteId,
 };
 
@@ -44,7 +43,7 @@ impl Step<'_> {
         }
 
         let primary = self.pbft.primary(self.state.view);
-        let is_active_backup = self.state.active && !self.is_primary();
+        let is_active_backup = !self.state.is_changing_view() && !self.is_primary();
         if is_active_backup && call.attempt == 1 {
             return self.out.answer(call, Outcome::Redirect(Some(Address::Node(primary))));
         }
@@ -118,7 +117,7 @@ impl Step<'_> {
     /// Assigns sequence numbers to pending requests, oldest first, up to the high watermark (§4.2).
     /// Does nothing unless this replica is the primary of an active view.
     pub(super) fn propose(&mut self) {
-        if !self.state.active || !self.is_primary() {
+        if self.state.is_changing_view() || !self.is_primary() {
             return;
         }
         let mut unordered: Vec<Waiting> =
@@ -126,7 +125,7 @@ impl Step<'_> {
         unordered.sort_by_key(|waiting| waiting.arrival);
 
         for waiting in unordered {
-            let last_assigned = self.state.given.max(self.state.low());
+            let last_assigned = self.state.last_assigned().max(self.state.low_watermark());
             let seq = last_assigned + 1;
             if seq > self.high_watermark() {
                 return;
@@ -137,7 +136,7 @@ impl Step<'_> {
 
     /// Assigns `seq` to a request, and persists and broadcasts the pre-prepare.
     fn pre_prepare(&mut self, seq: u64, request: Request) {
-        self.state.given = seq;
+        self.state.set_last_assigned(seq);
         self.out.react(Reaction::Orders { index: seq });
         self.mark_ordered(&request);
 
@@ -213,7 +212,7 @@ impl Step<'_> {
     /// Accepts the current view's pre-prepare for `seq`. A backup then broadcasts its prepare,
     /// unless it has already voted in this view or a later one (§4.2).
     pub(super) fn accept(&mut self, seq: u64) {
-        if !self.state.active {
+        if self.state.is_changing_view() {
             return;
         }
         let view = self.state.view;
@@ -223,7 +222,8 @@ impl Step<'_> {
         let has_voted = |phase| {
             slot.signed_by(self.state.me, phase).is_some_and(|vote| vote.value().view >= view)
         };
-        if !self.is_primary() && !has_voted(Phase::Prepare) && !has_voted(Phase::Commit) {
+        let has_voted_already = has_voted(Phase::Prepare) || has_voted(Phase::Commit);
+        if !self.is_primary() && !has_voted_already {
             self.save(Delta::Accepted(order));
             let digest = order.statement().digest;
             self.cast_vote(Statement { phase: Phase::Prepare, view, seq, digest });
@@ -300,7 +300,7 @@ impl Step<'_> {
     /// has assigned it this sequence number in this view, so no other request can get the number
     /// (§4.2).
     fn commit_if_prepared(&mut self, seq: u64) {
-        if !self.state.active {
+        if self.state.is_changing_view() {
             return;
         }
         let view = self.state.view;
@@ -398,88 +398,5 @@ fn to_log_entry(view: u64, request: Option<&Request>) -> LogEntry {
     match request.map(Signed::value) {
         Some((call, op)) => LogEntry::of(view, *call, *op),
         None => LogEntry::no_op(view),
-    }
-}
-
-impl Slot {
-    /// Describes for the UI how many stored votes match a new one.
-    fn reaction_to_vote(&self, vote: &Statement, primary: u16, quorum: usize) -> Reaction {
-        if vote.phase == Phase::Commit {
-            return Reaction::counts(Counted::Commits, self.commits(*vote).count(), quorum);
-        }
-        if self.order(primary, vote.view) != Some(vote.digest) {
-            return Reaction::Keeps(Until::Proposed);
-        }
-        // The primary's pre-prepare counts as one more prepare.
-        let prepares = self.prepares_of_backups(*vote, primary).count() + 1;
-        Reaction::counts(Counted::Prepares, prepares, quorum)
-    }
-
-    /// Iterates over the backups' prepares that equal `prepare`.
-    fn prepares_of_backups(
-        &self,
-        prepare: Statement,
-        primary: u16,
-    ) -> impl Iterator<Item = &Signed<Statement>> {
-        self.phase(Phase::Prepare)
-            .filter(move |(signer, vote)| *signer != primary && *vote.value() == prepare)
-            .map(|(_, vote)| vote)
-    }
-
-    /// Iterates over the commits that equal `commit`.
-    fn commits(&self, commit: Statement) -> impl Iterator<Item = &Signed<Statement>> {
-        self.phase(Phase::Commit).map(|(_, vote)| vote).filter(move |vote| *vote.value() == commit)
-    }
-
-    /// Returns the pre-prepare that the primary of `view` sent for this sequence number, with its
-    /// request.
-    fn pre_prepare(&self, primary: u16, view: u64) -> Option<Order> {
-        let digest = self.order(primary, view)?;
-        let request = self.request(digest)?;
-        let signed = *self.signed_by(primary, Phase::PrePrepare)?;
-        Some(Order { said: signed, request })
-    }
-
-    /// Returns a commit certificate if a quorum sent commits for the same request in the same view.
-    /// This replica need not have prepared the request itself, because the signatures prove the
-    /// decision. That is the paper's `committed` condition, which is weaker than `committed-local`
-    /// (§4.2).
-    fn decision(&self, seq: u64, quorum: usize) -> Option<Decision> {
-        // A quorum is a majority, so no other commit can have a quorum.
-        let commit = self.majority_candidate()?;
-        if self.commits(commit).count() < quorum {
-            return None;
-        }
-        let request = self.request(commit.digest)?;
-        let commits = self.commits(commit).copied().collect();
-        Some(Decision { view: commit.view, seq, request, commits })
-    }
-
-    /// Returns the only commit that may have a majority among the stored ones, using the
-    /// Boyer-Moore majority vote algorithm.
-    fn majority_candidate(&self) -> Option<Statement> {
-        let mut candidate = None;
-        let mut lead = 0_usize;
-        for (_, vote) in self.phase(Phase::Commit) {
-            if lead == 0 {
-                candidate = Some(*vote.value());
-            }
-            if candidate == Some(*vote.value()) {
-                lead += 1;
-            } else {
-                lead -= 1;
-            }
-        }
-        candidate
-    }
-
-    /// Drops the stored requests whose digests appear in no stored pre-prepare.
-    fn drop_unreferenced_requests(&mut self) {
-        let SlotMessages { signed_votes, requests, .. } = &mut **self;
-        requests.retain(|digest, _| {
-            signed_votes.iter().any(|((phase, _), statement)| {
-                *phase == Phase::PrePrepare && statement.value().digest == *digest
-            })
-        });
     }
 }

@@ -9,18 +9,14 @@
 //! 3. After a restart, the replica replays these requests to rebuild its checkpoints. It uses one
 //!    only if a quorum has signed its digest.
 //!
-//! Runs that were recorded with release 0.7.0 or earlier (`has_rules_of_0_7`) skip steps 1 and 3.
-//!
-//! `disk.kept` is the log on disk, and a *slot* is its entry for one sequence number. An `Order` is
-//! normally a pre-prepare with its request, but `log_executed_requests` stores a commit in that
-//! form too. `state.given` is the last sequence number assigned as primary, and `state.low()` that
-//! of the last stable checkpoint.
+//! Replays of runs from release 0.7.0 or earlier (`has_rules_of_0_7`) skip steps 1 and 3.
 
 use super::certificates::{Decision, Opening};
 use super::event_handlers::Step;
 use super::message::{Order, Phase, Statement};
 use super::normal_case::command;
 use super::state::{Checkpoint, Delta, DurableSlot, Slot, Stable};
+use crate::sim::Signed;
 
 impl Step<'_> {
     /// Restores the log from disk, so that the replica honors the votes it sent before the crash.
@@ -28,10 +24,10 @@ impl Step<'_> {
         // The pre-prepares with which the view started are stored in its new-view message.
         if let Some(new_view) = self.state.new_view.clone() {
             let opening = Opening::of(&new_view.value().changes);
-            self.state.given = opening.last_seq();
+            self.state.set_last_assigned(opening.last_seq());
             self.store_initial_pre_prepares(&new_view, &opening);
         }
-        for (seq, stored) in &disk.kept {
+        for (seq, stored) in disk.log() {
             if self.is_in_window(*seq) {
                 self.restore_slot(*seq, stored);
             }
@@ -42,31 +38,37 @@ impl Step<'_> {
         }
 
         // Resume the view, or the view change that the crash interrupted.
-        if self.state.active {
-            self.accept_all();
-        } else {
+        if self.state.is_changing_view() {
             self.sign_view_change();
+        } else {
+            self.accept_all();
         }
     }
 
     /// Restores the pre-prepare, the prepared certificate and this replica's votes for `seq`.
     fn restore_slot(&mut self, seq: u64, stored: &DurableSlot) {
         self.slot(seq).prepared.clone_from(&stored.prepared);
-        match stored.order {
-            Some(order) if order.statement().phase == Phase::Commit => {
-                // `log_executed_requests` wrote this commit over any stored pre-prepare. Restore
-                // the commit so that the replica accepts no other pre-prepare in that view, and
-                // advance `given` so that it does not assign the number again.
-                let me = self.state.me;
-                self.slot(seq).put(me, order.said);
-                self.state.given = self.state.given.max(seq);
+        // An `Order` is a request with a signed statement about it. The statement is normally the
+        // primary's pre-prepare, but `log_executed_requests` stores this replica's commit there.
+        if let Some(order) = &stored.order {
+            if order.statement().phase == Phase::Commit {
+                self.restore_logged_commit(seq, order.said);
+            } else {
+                self.restore_vote(Phase::Prepare, order);
             }
-            Some(order) => self.restore_vote(Phase::Prepare, &order),
-            None => {}
         }
         if let Some(certificate) = &stored.prepared {
             self.restore_vote(Phase::Commit, &certificate.order);
         }
+    }
+
+    /// Restores a commit that `log_executed_requests` wrote over any stored pre-prepare. The
+    /// replica then accepts no other pre-prepare in that view, and does not assign the number
+    /// again.
+    fn restore_logged_commit(&mut self, seq: u64, commit: Signed<Statement>) {
+        let me = self.state.me;
+        self.slot(seq).put(me, commit);
+        self.state.mark_assigned(seq);
     }
 
     /// Restores a pre-prepare, and this replica's vote for it in `phase`.
@@ -83,13 +85,15 @@ impl Step<'_> {
 
         let is_current = statement.view == self.state.view;
         if is_current && primary == me {
-            self.state.given = self.state.given.max(statement.seq);
+            self.state.mark_assigned(statement.seq);
         }
-        match order.request {
-            Some(request) if is_current => self.mark_ordered(&request),
-            // Unless the new view carried the request over, it needs a new sequence number.
-            Some(request) => self.add_unless_executed(request),
-            None => {}
+        let Some(request) = order.request else { return }; // A no-op has no client waiting.
+        if is_current {
+            self.mark_ordered(&request);
+        } else {
+            // The pre-prepare is from another view. Unless the new-view message carried the request
+            // over, it needs a new sequence number.
+            self.add_unless_executed(request);
         }
     }
 
@@ -98,17 +102,19 @@ impl Step<'_> {
     fn rebuild_checkpoints(&mut self, disk: &Stable) {
         let mut seq = self.state.executed;
         let mut store = self.state.store.clone();
-        while let Some(order) = disk.kept.get(&(seq + 1)).and_then(DurableSlot::latest_order) {
+        while let Some(order) = disk.log().get(&(seq + 1)).and_then(DurableSlot::latest_order) {
             seq += 1;
             if let Some(request) = &order.request {
                 store.apply(&command(request));
             }
-            if seq >= self.state.low() && seq.is_multiple_of(self.pbft.spec.checkpoint_every) {
+            if seq >= self.state.low_watermark()
+                && seq.is_multiple_of(self.pbft.spec.checkpoint_every)
+            {
                 self.state.checkpoints.insert(seq, Checkpoint::of(seq, &store));
             }
         }
         // If the stored snapshot is older than the stable checkpoint, try the rebuilt one.
-        if self.state.executed < self.state.low() {
+        if self.state.executed < self.state.low_watermark() {
             self.verify_local_checkpoint();
         }
     }
@@ -139,26 +145,31 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether this replica wrote the decided request to its disk when it voted. A vote
-    /// from before the deciding view does not count, because another request may yet replace it.
+    /// Returns whether this replica wrote the decided request to its disk when it voted.
     fn is_logged(&self, slot: &Slot, decision: &Decision) -> bool {
         let digest = decision.digest();
-        let sent = |phase| {
+        // A vote from before the deciding view does not count, because another request may yet
+        // replace it on disk.
+        let own_vote = |phase| {
             let statement = slot.signed_by(self.state.me, phase)?.value();
             (statement.view >= decision.view && statement.digest == digest).then_some(statement)
         };
-        if sent(Phase::Commit).is_some() || sent(Phase::Prepare).is_some() {
+        if own_vote(Phase::Commit).is_some() || own_vote(Phase::Prepare).is_some() {
             return true;
         }
 
         // A primary's own pre-prepare also counts, unless it was part of the new-view message. The
         // disk keeps only the latest such message, so the next view change would erase it.
-        let last_carried_over =
-            self.state.new_view.as_ref().and_then(|new_view| new_view.value().orders.last());
-        let is_carried_over =
-            last_carried_over.is_some_and(|last| decision.seq <= last.value().seq);
-        !is_carried_over
-            && sent(Phase::PrePrepare)
-                .is_some_and(|pre_prepare| pre_prepare.view == self.state.view)
+        if self.is_carried_over(decision.seq) {
+            return false;
+        }
+        own_vote(Phase::PrePrepare).is_some_and(|pre_prepare| pre_prepare.view == self.state.view)
+    }
+
+    /// Returns whether the latest new-view message carries over the requests up to `seq` or beyond.
+    fn is_carried_over(&self, seq: u64) -> bool {
+        let Some(new_view) = &self.state.new_view else { return false };
+        let pre_prepares = &new_view.value().orders;
+        pre_prepares.last().is_some_and(|last| seq <= last.value().seq)
     }
 }

@@ -5,13 +5,12 @@
 //! something broadcasts its status and resends its own messages, and peers reply with what it
 //! needs. There is no extra traffic while nothing is missing.
 //!
-//! On a lossy network, nearly every sequence number lacks some vote. They must all be repaired at
-//! once: one after another, each takes an interval or more, and requests arrive faster than that.
+//! On a lossy network, nearly every sequence number lacks some vote, so a replica resends for all
+//! of them at once. Repairing one number per retransmission interval would be too slow, because
+//! requests arrive faster than that.
 //!
 //! A *slot* holds the messages for one sequence number, and a *decision* is a request with a
-//! quorum's commits. `state.low()` is the last stable checkpoint, and `state.active` is false
-//! during a view change. The user can turn off the rule `RESEND_BACKLOG`, and a replica then
-//! resends its votes only while it executes nothing at all.
+//! quorum's commits.
 
 use std::sync::Arc;
 
@@ -30,9 +29,10 @@ impl Step<'_> {
     /// be waiting for a request to commit or execute, for a view to start, or for a state transfer.
     pub(super) fn needs_retransmission(&self) -> bool {
         let state = &*self.state;
-        let needs_state_transfer = state.executed < state.low() || state.diverged;
+        let needs_state_transfer = state.executed < state.low_watermark() || state.diverged;
+        // If f + 1 replicas are ahead, at least one of them is correct.
         let may_be_lagging = state.behind || state.ahead.len() >= self.pbft.weak();
-        !state.active
+        state.is_changing_view()
             || !state.waiting.is_empty()
             || needs_state_transfer
             || may_be_lagging
@@ -67,6 +67,9 @@ impl Step<'_> {
 
     /// Returns whether lost messages are holding up execution: a request has waited for a whole
     /// interval, although later sequence numbers have been decided.
+    ///
+    /// If the user turns off the rule `RESEND_BACKLOG`, this is always false. A replica then
+    /// resends its votes only while it executes nothing at all.
     fn has_backlog(&self) -> bool {
         self.out.follows(RESEND_BACKLOG)
             && self.state.waiting.values().any(|waiting| waiting.late)
@@ -80,12 +83,12 @@ impl Step<'_> {
         let executed_when_armed = self.state.executed_then;
         let is_stuck = self.state.executed == executed_when_armed;
         let has_backlog = self.has_backlog();
-        if is_stuck || has_backlog || self.state.behind || !self.state.active {
+        if is_stuck || has_backlog || self.state.behind || self.state.is_changing_view() {
             self.broadcast(&Message::Status(self.status()));
         }
         self.state.behind = false;
 
-        if !self.state.active {
+        if self.state.is_changing_view() {
             if let Some(change) = self.state.changes.get(&self.state.me).cloned() {
                 self.broadcast(&Message::ViewChange(change));
             }
@@ -108,7 +111,7 @@ impl Step<'_> {
         let state = &*self.state;
         // A replica whose state is corrupt reports no progress, so that peers send it their state.
         let executed = if state.diverged { 0 } else { state.executed };
-        Status { view: state.view, active: state.active, stable: state.low(), executed }
+        Status { view: state.view, active: state.active, stable: state.low_watermark(), executed }
     }
 
     /// Resends this replica's pre-prepares and votes for up to `slots_max` undecided sequence
@@ -150,7 +153,7 @@ impl Step<'_> {
     /// Resends to the primary the client requests that have had no sequence number for a full
     /// retransmission interval.
     fn forward_late_requests(&mut self) {
-        if !self.state.active || self.is_primary() {
+        if self.state.is_changing_view() || self.is_primary() {
             return;
         }
         let primary = self.pbft.primary(self.state.view);
@@ -182,7 +185,7 @@ impl Step<'_> {
     /// Sends the proof of the stable checkpoint if the peer lacks it, with the state if the peer
     /// has not executed that far. Sends nothing unless the local snapshot matches the proof.
     fn send_missing_checkpoint(&mut self, peer: u16, status: Status) {
-        let seq = self.state.low();
+        let seq = self.state.low_watermark();
         let Some(checkpoint) = self.state.checkpoints.get(&seq) else { return };
         if checkpoint.mark != self.state.stable.mark {
             return;
@@ -198,7 +201,7 @@ impl Step<'_> {
 
     /// Sends up to `DECISIONS_MAX` decisions that the peer has not executed.
     fn send_missing_decisions(&mut self, peer: u16, status: Status) {
-        let first_seq = status.executed.max(self.state.low()).saturating_add(1);
+        let first_seq = status.executed.max(self.state.low_watermark()).saturating_add(1);
         // A replica stops resending its votes once it has a decision, so its peers need the
         // decisions beyond a gap too.
         let skips_gaps = self.out.follows(RESEND_BACKLOG);

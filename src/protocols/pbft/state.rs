@@ -91,6 +91,13 @@ pub struct Stable {
     pub kept: OrdMap<u64, DurableSlot>,
 }
 
+impl Stable {
+    /// Returns the log on disk: the persistent state of each sequence number after the snapshot.
+    pub(super) const fn log(&self) -> &OrdMap<u64, DurableSlot> {
+        &self.kept
+    }
+}
+
 /// A write to persistent state.
 #[derive(Clone, Debug)]
 pub enum Delta {
@@ -343,6 +350,31 @@ impl State {
     /// Returns the low watermark, which is the sequence number of the last stable checkpoint.
     pub fn low(&self) -> u64 {
         self.stable.mark.seq
+    }
+
+    /// Returns the sequence number of the last stable checkpoint. The replica accepts messages only
+    /// for higher numbers.
+    pub(super) fn low_watermark(&self) -> u64 {
+        self.low()
+    }
+
+    /// Returns whether the replica has left its view, and the next one has not started yet.
+    pub(super) const fn is_changing_view(&self) -> bool {
+        !self.active
+    }
+
+    /// Returns the last sequence number that this replica assigned as primary.
+    pub(super) const fn last_assigned(&self) -> u64 {
+        self.given
+    }
+
+    pub(super) const fn set_last_assigned(&mut self, seq: u64) {
+        self.given = seq;
+    }
+
+    /// Raises the last assigned sequence number to `seq`, so that it is not assigned again.
+    pub(super) fn mark_assigned(&mut self, seq: u64) {
+        self.given = self.given.max(seq);
     }
 
     /// Iterates over the stored view-change messages that request `view`, sorted by signer.

@@ -1,7 +1,7 @@
 //! Describes a PBFT replica for the UI: a short status and a detailed report.
 //!
 //! A *slot* holds the messages for one sequence number. The *watermarks* bound the sequence numbers
-//! that the replica accepts, and `state.low()`, the last stable checkpoint, is the lower one.
+//! that the replica accepts, and the last stable checkpoint is the lower one.
 //! `state.active` is false during a view change.
 
 use super::Pbft;
@@ -36,8 +36,11 @@ impl Pbft {
         let mut lines = vec![
             ("view", view),
             ("executed", format!("up to {}", state.executed)),
-            ("watermarks", format!("{} to {}", state.low(), state.low() + self.window())),
-            ("checkpoint", state.low().to_string()),
+            (
+                "watermarks",
+                format!("{} to {}", state.low_watermark(), state.low_watermark() + self.window()),
+            ),
+            ("checkpoint", state.low_watermark().to_string()),
             ("waiting for", self.describe_wait(state)),
             ("requests", describe_pending(state)),
         ];

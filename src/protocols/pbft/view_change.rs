@@ -159,7 +159,7 @@ impl Step<'_> {
         }
 
         // Only the requests that the new view carries over keep their sequence numbers.
-        self.state.given = opening.last_seq();
+        self.state.set_last_assigned(opening.last_seq());
         for waiting in self.state.waiting.values_mut() {
             waiting.ordered = false;
             waiting.late = false;

@@ -10,10 +10,6 @@
 //!   precommits).
 //! - the same: `Known`, the proposals and votes that it has received.
 //! - higher: its own `Status`, so that the sender helps it.
-//!
-//! `state.begun` says whether the current round has started. `state.promise` is the voting state
-//! that survives a crash: the validator's latest votes, the block that it is locked on, and its
-//! *valid block*, the last one that it saw a quorum prevote.
 
 use std::sync::Arc;
 
@@ -39,10 +35,10 @@ impl Step<'_> {
     pub(super) fn resend(&mut self) {
         self.state.resends = false; // The timer is no longer armed.
         // Keep retransmitting while a round is in progress or blocks are missing.
-        if self.state.begun || self.is_behind() {
+        if self.state.has_round_started() || self.is_behind() {
             self.arm_resend_timer();
         }
-        if self.state.begun {
+        if self.state.has_round_started() {
             for msg in self.messages_sent_in_round() {
                 self.broadcast(&msg);
             }
@@ -112,7 +108,8 @@ impl Step<'_> {
                 votes.extend(received.votes().filter(peer_may_lack).copied());
             }
         }
-        // Add the prevotes of other rounds that justify the locked block and the valid block.
+        // Add the prevotes of other rounds that justify the locked block and the block of the valid
+        // round. The durable voting state keeps them in `grounds`.
         let justifying = self.state.promise.grounds.iter().filter(peer_may_lack);
         votes.extend(justifying.filter(|vote| !is_included(vote.value().round)).copied());
 

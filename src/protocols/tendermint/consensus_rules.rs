@@ -2,14 +2,14 @@
 //! there.
 //!
 //! Each `try_` method is one of the paper's `upon` rules. It acts if its condition holds, and
-//! returns whether it did. A *polka* is a quorum of prevotes for one block in one round.
-//! `state.promise` is the voting state that survives a crash: the validator's latest votes, its
-//! lock and `validValue`.
+//! returns whether it did. In a round without faults, the rules fire in this order:
 //!
-//! In a round without faults, the rules fire in this order: `try_propose`, `try_prevote`,
-//! `try_lock` (which precommits) and `try_decide`. A *nil* vote is for no block. `rounds.settle`
-//! works out which stored rounds have a polka, and `state.begun` says whether the current round has
-//! started. `out.decide` only tells the UI what the validator did.
+//! 1. `try_propose`: the round's proposer broadcasts a block.
+//! 2. `try_prevote`: each validator prevotes the block, or *nil* (no block) if it rejects it.
+//! 3. `try_lock`: on a *polka*, a quorum of prevotes for the block, it locks and precommits.
+//! 4. `try_decide`: on a quorum of precommits, it decides the block.
+//!
+//! `state.promise` is the voting state that survives a crash, including the lock.
 
 use std::sync::Arc;
 
@@ -103,7 +103,7 @@ impl Step<'_> {
 
     /// Returns whether the current round has started and is in the given step.
     fn is_in_phase(&self, phase: Phase) -> bool {
-        self.state.begun && self.state.phase == phase
+        self.state.has_round_started() && self.state.phase == phase
     }
 
     /// Prevotes the proposal, or nil if it is invalid or conflicts with this validator's lock
@@ -112,7 +112,7 @@ impl Step<'_> {
         if !self.is_in_phase(Phase::Propose) {
             return false;
         }
-        self.state.rounds.settle(self.quorum());
+        self.update_polkas();
         let received = self.state.rounds.get(self.state.round);
         let Some(signed) = received.and_then(|received| received.proposals.first()) else {
             return false;
@@ -131,10 +131,15 @@ impl Step<'_> {
         }
         if violates_lock {
             self.report_rejection("lock", proposer);
-            self.out.decide(DecisionKind::KeepsLock(proposer));
+            self.out.decide(DecisionKind::KeepsLock(proposer)); // Only informs the UI.
         }
         self.cast_vote(VoteKind::Prevote, choice);
         true
+    }
+
+    /// Works out which of the stored rounds have a polka, given the prevotes received so far.
+    fn update_polkas(&mut self) {
+        self.state.rounds.settle(self.quorum());
     }
 
     /// Returns whether this validator has seen the polka that the proposal cites, if any. A block
@@ -184,10 +189,14 @@ impl Step<'_> {
     /// (`validValue`). If this validator has not yet precommitted, it also locks and precommits the
     /// proposal (algorithm 1, line 36).
     fn try_lock(&mut self) -> bool {
-        if !self.state.begun || self.state.phase < Phase::Prevote || self.state.saw_polka {
+        let has_prevoted = self.state.has_round_started() && self.state.phase != Phase::Propose;
+        if !has_prevoted {
             return false;
         }
-        self.state.rounds.settle(self.quorum());
+        if self.state.saw_polka {
+            return false; // The rule applies only once per round.
+        }
+        self.update_polkas();
         let round = self.state.round;
         let Some(received) = self.state.rounds.get(round) else { return false };
         let Some(id) = received.polka else { return false };
@@ -202,8 +211,10 @@ impl Step<'_> {
             self.state.promise.locked = Some((round, block));
             self.out.decide(DecisionKind::Locks);
             self.keep_prevotes(id);
-            self.cast_vote(VoteKind::Precommit, (Some(id), None));
+            let cited_round = None; // Only prevotes cite a round.
+            self.cast_vote(VoteKind::Precommit, (Some(id), cited_round));
         } else {
+            // The polka came too late: this validator has already precommitted in this round.
             self.keep_prevotes(id);
             self.persist_voting_state();
         }
@@ -234,7 +245,7 @@ impl Step<'_> {
     /// not the votes agree. The timer limits the wait for the remaining validators' votes
     /// (algorithm 1, lines 34 and 47).
     fn arm_vote_timeouts(&mut self) {
-        if !self.state.begun {
+        if !self.state.has_round_started() {
             return;
         }
         let Some(received) = self.state.rounds.get(self.state.round) else { return };
@@ -322,7 +333,7 @@ impl Step<'_> {
 
         self.resume_stored_round();
         self.process_buffered();
-        if !self.state.begun {
+        if !self.state.has_round_started() {
             self.report_role();
         }
         if !self.state.pool.is_empty() {
@@ -336,10 +347,11 @@ impl Step<'_> {
     /// Skips to a later round that `f + 1` validators have reached, since at least one of them is
     /// honest (algorithm 1, line 55).
     fn try_skip_rounds(&mut self) -> bool {
-        let Some(round) = highest_reached(&self.state.ahead, self.weak_quorum()) else {
+        let rounds_of_validators = &self.state.ahead;
+        let Some(round) = highest_reached(rounds_of_validators, self.weak_quorum()) else {
             return false;
         };
-        if !self.state.begun || round <= self.state.round {
+        if !self.state.has_round_started() || round <= self.state.round {
             return false;
         }
         self.start_round(round);

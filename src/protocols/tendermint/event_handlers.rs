@@ -255,7 +255,7 @@ impl Step<'_> {
     /// A validator that has lost decided blocks to disk corruption starts no round until it has
     /// them again, because it may already have voted at this height.
     pub fn ensure_round_started(&mut self) {
-        if !self.state.begun && !self.has_voted_at_later_height() {
+        if !self.state.has_round_started() && !self.has_voted_at_later_height() {
             self.state.begun = true;
             self.arm_resend_timer();
             self.start_round(self.state.round);

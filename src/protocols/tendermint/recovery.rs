@@ -49,7 +49,7 @@ impl Step<'_> {
     pub(super) fn recover(&mut self) {
         self.resume_stored_round();
         // Resuming a round has reported the role already.
-        if !self.state.begun {
+        if !self.state.has_round_started() {
             self.report_role();
         }
         // Arm the resend timer. When it fires, this validator asks its peers for the messages that

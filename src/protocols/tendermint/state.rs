@@ -233,6 +233,11 @@ impl State {
         self.chain.last().map_or(BlockId::GENESIS, |decided| decided.commit.block.id())
     }
 
+    /// Returns whether the current round has started, rather than waiting for something to decide.
+    pub(super) const fn has_round_started(&self) -> bool {
+        self.begun
+    }
+
     /// Returns the decision at `height`.
     pub fn decided(&self, height: u64) -> Option<&DecidedBlock> {
         let index = usize::try_from(height.checked_sub(1)?).ok()?;
