@@ -1,9 +1,8 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
 //!
 //! A node is either the lock server, which grants numbered leases (*epochs*), or a replica. The
-//! replica that holds the lease is the primary, and has `State::lead` set. `State::fence` is the
-//! highest epoch that a replica has seen, and `State::granted` the latest that the server has
-//! granted.
+//! replica that holds the lease is the primary. A replica's *fencing token* is the highest epoch
+//! that it has seen.
 
 use super::primary::PrimaryState;
 use super::{PrimaryBackup, State};
@@ -24,21 +23,29 @@ impl PrimaryBackup {
         }
 
         let latest = state.version.number;
-        let mut status = NodeStatus {
-            role: Role::Backup,
-            epoch: state.fence,
-            leader: state.primary,
-            length: latest,
-            decided: latest,
+        let leader = state.primary;
+        let primary_state = state.lead.as_ref();
+        let Some(primary) = primary_state else {
+            let fencing_token = state.fence;
+            return NodeStatus {
+                role: Role::Backup,
+                epoch: fencing_token,
+                leader,
+                length: latest,
+                decided: latest,
+            };
         };
-        if let Some(primary) = &state.lead {
-            status.role = Role::Primary;
-            status.epoch = primary.epoch;
-            if let Some(first_uncommitted) = primary.pending.front() {
-                status.decided = first_uncommitted.number.saturating_sub(1);
-            }
+        let committed = match primary.pending.front() {
+            Some(first_uncommitted) => first_uncommitted.number.saturating_sub(1),
+            None => latest,
+        };
+        NodeStatus {
+            role: Role::Primary,
+            epoch: primary.epoch,
+            leader,
+            length: latest,
+            decided: committed,
         }
-        status
     }
 
     pub(super) fn node_report(&self, state: &State) -> Report {
@@ -52,19 +59,22 @@ impl PrimaryBackup {
             ("fencing token", state.fence.to_string()),
             ("state", format!("version {}, epoch {}", state.version.number, state.version.epoch)),
         ];
-        if let Some(primary) = &state.lead {
+        let primary_state = state.lead.as_ref();
+        if let Some(primary) = primary_state {
             rows.extend(self.primary_rows(primary));
         }
         Report { glance: status, rows, store: state.store.values().collect(), ..Report::default() }
     }
 
     fn primary_rows(&self, primary: &PrimaryState) -> Vec<(&'static str, String)> {
-        // `copies` holds the other replicas' data while a new primary catches up. Its own counts
-        // too.
-        let activity = match &primary.copies {
-            Some(copies) => format!("catching up: {} of {}", copies.len() + 1, self.majority()),
-            None if primary.serves => "serving".to_owned(),
-            None => "replicating the recovered state".to_owned(),
+        // A new primary first catches up by collecting the data of a majority of the replicas.
+        let activity = if let Some(peer_snapshots) = &primary.copies {
+            let collected = peer_snapshots.len() + 1; // Its own data counts too.
+            format!("catching up: {collected} of {}", self.majority())
+        } else if primary.serves {
+            "serving".to_owned()
+        } else {
+            "replicating the recovered state".to_owned()
         };
         vec![
             ("lease", format!("until {} (local clock)", primary.until)),
@@ -76,7 +86,8 @@ impl PrimaryBackup {
 }
 
 fn lock_server_rows(state: &State) -> Vec<(&'static str, String)> {
-    let awaited = if state.waits {
+    let is_waiting_after_restart = state.waits;
+    let awaited = if is_waiting_after_restart {
         "any lease granted before its restart to expire".to_owned()
     } else if let Some(holder) = state.holder {
         format!("{holder} to renew its lease")

@@ -83,25 +83,35 @@ impl Step<'_> {
     /// Responds to the waiting reads whose heartbeat round a majority has acked, and starts a new
     /// round if the remaining reads need one.
     pub(super) fn serve_reads(&mut self) {
-        while let Some(WaitingRead { index, round, .. }) = self.state.reads.front().copied() {
-            let commit = self.state.commit;
-            // Test whether a majority has acked the heartbeat round that the oldest read waits for.
-            // The answer is usually no, which avoids the more expensive `majority_value` call
-            // below.
-            let is_confirmed =
-                self.has_majority(self.state.round >= round, |peer| peer.round >= round);
-            if index <= commit && is_confirmed {
-                let confirmed_round = self.majority_value(self.state.round, |peer| peer.round);
-                let is_ready =
-                    |read: &mut WaitingRead| read.index <= commit && read.round <= confirmed_round;
-                while let Some(read) = self.state.reads.pop_front_if(is_ready) {
-                    self.out.answer(read.call, Outcome::Read(self.state.store.read(read.key)));
-                }
+        while let Some(oldest) = self.state.reads.front().copied() {
+            if self.can_serve(&oldest) {
+                self.respond_to_ready_reads();
             }
-            match self.state.reads.front() {
-                Some(next) if next.round > self.state.round => self.begin_round(),
-                _ => return,
+            let needs_new_round =
+                self.state.reads.front().is_some_and(|read| read.round > self.state.round);
+            if !needs_new_round {
+                return;
             }
+            self.begin_round();
+        }
+    }
+
+    /// Returns whether a majority has acked the read's heartbeat round, and its index is committed.
+    /// This is usually false, and cheaper to test than calling `respond_to_ready_reads`.
+    fn can_serve(&self, read: &WaitingRead) -> bool {
+        let has_begun_round = self.state.round >= read.round;
+        let is_confirmed = self.has_majority(has_begun_round, |peer| peer.round >= read.round);
+        is_confirmed && read.index <= self.state.commit
+    }
+
+    /// Responds to the waiting reads, oldest first, up to the first that must wait longer.
+    fn respond_to_ready_reads(&mut self) {
+        let commit = self.state.commit;
+        let confirmed_round = self.majority_value(self.state.round, |peer| peer.round);
+        let is_ready =
+            |read: &mut WaitingRead| read.index <= commit && read.round <= confirmed_round;
+        while let Some(read) = self.state.reads.pop_front_if(is_ready) {
+            self.out.answer(read.call, Outcome::Read(self.state.store.read(read.key)));
         }
     }
 }

@@ -39,6 +39,21 @@ impl Group {
         Group(self.0 & !other.0)
     }
 
+    /// Returns the nodes that are not in `other`.
+    pub(super) const fn difference(self, other: Group) -> Group {
+        self.but(other)
+    }
+
+    /// Returns the set with `node` added.
+    pub(super) fn with_node(self, node: u16) -> Group {
+        self.and(Group::from_iter([node]))
+    }
+
+    /// Returns the set with `node` removed.
+    pub(super) fn without_node(self, node: u16) -> Group {
+        self.difference(Group::from_iter([node]))
+    }
+
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
@@ -134,10 +149,12 @@ impl Members {
 
     /// Formats the member list for display, such as `n1, n2; changing to n1, n2, n3`.
     pub fn in_words(self) -> String {
-        match (self.now.is_empty(), self.is_joint()) {
-            (true, _) => "none known".to_owned(),
-            (_, true) => format!("{}; changing to {}", self.now.names(), self.next.names()),
-            _ => self.now.names(),
+        if self.now.is_empty() {
+            "none known".to_owned()
+        } else if self.is_joint() {
+            format!("{}; changing to {}", self.now.names(), self.next.names())
+        } else {
+            self.now.names()
         }
     }
 }

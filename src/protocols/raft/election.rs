@@ -134,17 +134,19 @@ impl Step<'_> {
 
     /// Handles a `PreVote` request (Raft dissertation §9.6).
     pub(super) fn on_pre_vote(&mut self, from: u16, proposed_term: u64, log: LogEnd) {
-        let mut granted = false;
-        if proposed_term < self.state.term {
+        let granted = if proposed_term < self.state.term {
             self.report_refusal(from, "term check", Refusal::OldEpoch);
+            false
         } else if log < self.state.log_end() {
             self.report_refusal(from, "pre-vote", Refusal::LogBehind);
+            false
         } else if self.has_recent_leader() {
             self.report_refusal(from, "pre-vote", Refusal::LeaderAlive);
+            false
         } else {
             self.out.react(Reaction::GrantsPreVote);
-            granted = true;
-        }
+            true
+        };
         let term = self.state.term;
         self.reply(from, Message::PreVoteReply { term, asked: proposed_term, granted });
     }
@@ -317,11 +319,13 @@ impl Step<'_> {
     /// timeout.
     fn has_recent_leader(&self) -> bool {
         let silence: Span = self.out.now().since(self.state.heard_at);
-        match self.state.role {
-            Role::Leader => true,
-            _ if self.state.heard_at == TIMED_OUT => false,
-            _ => self.state.leader.is_some() && silence < self.min_election_timeout(),
+        if self.state.role == Role::Leader {
+            return true;
         }
+        if self.state.heard_at == TIMED_OUT {
+            return false;
+        }
+        self.state.leader.is_some() && silence < self.min_election_timeout()
     }
 
     /// Returns whether this node ignores vote requests because it believes that the leader is

@@ -82,13 +82,14 @@ fn written_key_and_value(entry: &Entry) -> Option<(u64, u64)> {
     }
 }
 
-/// Returns whether a message grants a vote or a pre-vote. The values of a `Vote` start with `[term,
-/// granted]`, and those of a `PreVoteReply` with `[term, asked, granted]`.
+/// Returns whether a message grants a vote or a pre-vote.
 fn is_granted_vote(message: &MessageSummary) -> bool {
-    match message.values {
-        [_, granted, ..] if has_kind(message, &VOTE) => granted == 1,
-        [_, _, granted, _] => has_kind(message, &PRE_VOTE_REPLY) && granted == 1,
+    if has_kind(message, &VOTE) {
+        let [_term, granted, ..] = message.values;
+        return granted == 1;
     }
+    let [_term, _proposed_term, granted, _] = message.values;
+    has_kind(message, &PRE_VOTE_REPLY) && granted == 1
 }
 
 /// Returns how a trace record shows that a node noticed a fault, if it does. Raft adds two signs to
@@ -105,11 +106,9 @@ fn notices(record: &Record) -> Option<Notice> {
 /// Describes a message for the UI: why it was sent (`purpose`), and how it counts towards a quorum
 /// (`tally`). `cause` is the message that it responds to, if any.
 fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageFacts {
-    let responds_to = |kind| cause.is_some_and(|cause| has_kind(cause, kind));
-    let term = |summary: &MessageSummary| summary.values[0];
     let mut facts = MessageFacts::default();
     let commit = message.kind.fields.iter().position(|field| *field == "commit");
-    facts.commit_index = commit.map(|place| message.values[place]);
+    facts.commit_index = commit.map(|index| message.values[index]);
     match message.kind.name {
         "PreVote" => facts.tally = Some(Tally::Request(Phase::Query)),
         "RequestVote" => {
@@ -122,33 +121,58 @@ fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageF
             facts.tally = is_granted_vote(message).then_some(Tally::Reply { caption });
             facts.is_label_complete = true;
         }
-        // The leader resends entries to repair a follower's log.
-        "AppendEntries" if responds_to(&APPEND_REFUSAL) => facts.purpose = Purpose::Upkeep,
-        "AppendEntries" => {
-            // Count acks towards a quorum only if a client's request caused the append.
-            let is_for_client = cause.is_some_and(|cause| cause.asks().is_some());
-            facts.tally = is_for_client.then_some(Tally::Request(Phase::Store));
-            facts.payload = Some(Payload::Cause);
-        }
-        "AppendReply" if responds_to(&HEARTBEAT) => facts.purpose = Purpose::Background,
-        "AppendReply" => {
-            facts.purpose = Purpose::Acknowledgement;
-            facts.tally = Some(Tally::Reply { caption: "quorum: committed" });
-        }
-        // The follower has a newer term than the leader that sent the request.
-        "AppendRefusal" if cause.is_some_and(|request| term(request) < term(message)) => {
-            facts.purpose = Purpose::Recovery;
-            facts.remark = Some("stale term");
-        }
-        // Unless the term was stale, reordered messages left a gap that the next append fills.
-        "AppendRefusal" => {
-            facts.purpose = Purpose::Background;
-            facts.remark = cause.map(|_| "log mismatch");
-        }
+        "AppendEntries" => describe_append(&mut facts, cause),
+        "AppendReply" => describe_ack(&mut facts, cause),
+        "AppendRefusal" => describe_rejection(&mut facts, message, cause),
         "Heartbeat" => facts.purpose = Purpose::Heartbeat,
         _ => {}
     }
     facts
+}
+
+/// Returns a message's term, which is always its first value.
+const fn term(message: &MessageSummary) -> u64 {
+    message.values[0]
+}
+
+/// Describes an `AppendEntries` that carries entries.
+fn describe_append(facts: &mut MessageFacts, cause: Option<&MessageSummary>) {
+    let is_log_repair = cause.is_some_and(|cause| has_kind(cause, &APPEND_REFUSAL));
+    if is_log_repair {
+        facts.purpose = Purpose::Upkeep;
+        return;
+    }
+    // Count acks towards a quorum only if a client's request caused the append.
+    let is_for_client = cause.is_some_and(|cause| cause.asks().is_some());
+    facts.tally = is_for_client.then_some(Tally::Request(Phase::Store));
+    facts.payload = Some(Payload::Cause);
+}
+
+/// Describes a follower's ack of a heartbeat or of entries.
+fn describe_ack(facts: &mut MessageFacts, request: Option<&MessageSummary>) {
+    if request.is_some_and(|request| has_kind(request, &HEARTBEAT)) {
+        facts.purpose = Purpose::Background;
+    } else {
+        facts.purpose = Purpose::Acknowledgement;
+        facts.tally = Some(Tally::Reply { caption: "quorum: committed" });
+    }
+}
+
+/// Describes a follower's rejection of an `AppendEntries`.
+fn describe_rejection(
+    facts: &mut MessageFacts,
+    rejection: &MessageSummary,
+    request: Option<&MessageSummary>,
+) {
+    let is_leader_stale = request.is_some_and(|request| term(request) < term(rejection));
+    if is_leader_stale {
+        facts.purpose = Purpose::Recovery;
+        facts.remark = Some("stale term");
+    } else {
+        // Typically, reordered messages left a gap that the next append fills.
+        facts.purpose = Purpose::Background;
+        facts.remark = request.map(|_| "log mismatch");
+    }
 }
 
 /// Lists the client operations in an `AppendEntries`, so that the UI can name them. The first item

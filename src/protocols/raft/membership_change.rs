@@ -161,25 +161,27 @@ impl Step<'_> {
         if members.is_joint() {
             return Some(Members::only(members.next));
         }
-        let now = members.now;
+        let current = members.now;
         let wanted = self.raft.spec.members.wanted();
-        let joining = wanted.but(now);
-        let leaving = now.but(wanted);
+        let joining = wanted.difference(current);
+        let leaving = current.difference(wanted);
 
         if self.raft.spec.joint_consensus {
             let are_ready = joining.iter().all(|node| self.has_caught_up(node));
-            return (wanted != now && are_ready).then_some(Members { now, next: wanted });
+            return (wanted != current && are_ready)
+                .then_some(Members { now: current, next: wanted });
         }
         // Without joint consensus, change one node at a time. Add all new nodes before removing
         // any.
         if !joining.is_empty() {
             let ready = joining.iter().find(|node| self.has_caught_up(*node))?;
-            return Some(Members::only(now.and(Group::from_iter([ready]))));
+            return Some(Members::only(current.with_node(ready)));
         }
-        // Choose the next node to remove. `true` sorts above `false`, so a leader that is itself
-        // leaving removes the others first.
-        let removed = leaving.iter().max_by_key(|node| *node != self.state.me)?;
-        Some(Members::only(now.but(Group::from_iter([removed]))))
+        // Remove the node with the highest ID. A leader that is itself leaving goes last.
+        let others = leaving.without_node(self.state.me);
+        let candidates = if others.is_empty() { leaving } else { others };
+        let removed = candidates.iter().max()?;
+        Some(Members::only(current.without_node(removed)))
     }
 
     /// Returns whether `node` is within one `AppendEntries` batch of the commit index, so that
@@ -207,10 +209,10 @@ impl Step<'_> {
     fn trace_change(&mut self, from: Members, to: Members) {
         let before = from.all();
         let after = to.all();
-        for node in after.but(before).iter() {
+        for node in after.difference(before).iter() {
             self.out.note(ProtocolEvent::Other("makes n# a member", [u64::from(node), 0]));
         }
-        for node in before.but(after).iter() {
+        for node in before.difference(after).iter() {
             self.out
                 .note(ProtocolEvent::Other("removes n# from the members", [u64::from(node), 0]));
         }

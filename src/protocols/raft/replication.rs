@@ -18,6 +18,10 @@ use crate::sim::{Address, DecisionKind, ProtocolEvent, Reaction, Reason, Role};
 /// The round in a reply that acknowledges none. Each leader counts its rounds from 1.
 const NO_ROUND: u64 = 0;
 
+/// The term in a rejection that names no conflicting entry, as when the follower's log is too
+/// short.
+const NO_TERM: u64 = 0;
+
 /// The log entries most recently sent to a follower, cached so that followers at the same index can
 /// share them.
 #[derive(Default)]
@@ -166,17 +170,23 @@ impl Step<'_> {
     fn backtrack(&mut self, node: u16, conflict_index: u64, conflict_term: u64, term_start: u64) {
         let peer = self.state.peer(node);
         // Ignore an outdated rejection. While probing, only the reply to the latest probe counts.
-        // Otherwise, a rejection is outdated if the follower has since acknowledged that index.
+        // Otherwise, the rejection of an earlier request counts too, unless the follower has since
+        // acknowledged that index.
         let answers_latest_request = conflict_index + 1 == peer.next;
-        if !answers_latest_request && (peer.probing || conflict_index <= peer.matched) {
+        let is_outdated = if peer.probing {
+            !answers_latest_request
+        } else {
+            !answers_latest_request && conflict_index <= peer.matched
+        };
+        if is_outdated {
             return self.out.ignore(Reason::NotWaiting);
         }
 
         // If the leader also has entries of the conflicting term, resend from just after the last
         // one. Otherwise resend from where that term starts in the follower's log.
         let after_term = self.state.log.first_since(conflict_term + 1);
-        let has_term =
-            conflict_term > 0 && self.state.log.term_at(after_term - 1) == Some(conflict_term);
+        let has_term = conflict_term != NO_TERM
+            && self.state.log.term_at(after_term - 1) == Some(conflict_term);
         let resend_from = if has_term { after_term } else { term_start };
         // Always move back to the rejected index or earlier, but not before the first entry.
         let next = resend_from.clamp(1, conflict_index.max(1));
@@ -203,18 +213,23 @@ impl Step<'_> {
             return;
         }
         let index = self.majority_value(own_index, |peer| peer.matched);
+        if index <= commit {
+            return;
+        }
+
         // Commit only if the entry at `index` is from the current term. A later leader may still
         // overwrite an entry from an older term, even one stored on a majority (§5.4.2, figure 8).
         // A scenario can turn this rule off.
         let is_current_term = self.state.log.term_at(index) == Some(self.state.term);
-        let commits = is_current_term || !self.out.follows(rules::COMMIT_OWN_TERM);
-        if index > commit && !is_current_term {
-            self.out.decide(DecisionKind::CountsOldEntry { commits });
+        if !is_current_term {
+            let is_rule_off = !self.out.follows(rules::COMMIT_OWN_TERM);
+            self.out.decide(DecisionKind::CountsOldEntry { commits: is_rule_off });
+            if !is_rule_off {
+                return;
+            }
         }
-        if index > commit && commits {
-            self.commit_to(index);
-            self.serve_reads();
-        }
+        self.commit_to(index);
+        self.serve_reads();
     }
 
     // Handlers that run on a follower.
@@ -228,7 +243,7 @@ impl Step<'_> {
         self.report_containment("term check", Address::Node(from));
         self.out.decide(DecisionKind::RejectsStaleLeader(Address::Node(from)));
         let first = self.state.log.last_index() + 1;
-        let check = Check::Conflict { at: previous_index, term: 0, first };
+        let check = Check::Conflict { at: previous_index, term: NO_TERM, first };
         self.reply(from, Message::AppendReply { term: self.state.term, round: NO_ROUND, check });
     }
 
@@ -281,7 +296,11 @@ impl Step<'_> {
                 Some(term) => self.state.log.first_since(term),
                 None => self.state.log.last_index() + 1,
             };
-            return Check::Conflict { at: previous_index, term: found_term.unwrap_or(0), first };
+            return Check::Conflict {
+                at: previous_index,
+                term: found_term.unwrap_or(NO_TERM),
+                first,
+            };
         }
 
         // Skip the entries that the log already has, and truncate only where a term differs. A

@@ -1,9 +1,6 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
 //!
-//! In the coordinator's `State`, `drives` holds the undecided transactions, `telling` the decided
-//! ones that await acks, and `told` the outcomes reported to clients. In a participant's, `leads`
-//! holds the transactions that it has taken over as backup coordinator. On either, `recovering`
-//! holds those whose outcome it must learn from other nodes.
+//! A transaction is *recovering* on a node that must learn its outcome from other nodes.
 
 use super::{BackupCoordinator, CoordinatorState, State, ThreePhaseCommit};
 use crate::protocols::common::transaction_participant::name;
@@ -19,8 +16,10 @@ impl ThreePhaseCommit {
         if !self.is_coordinator(state.me) {
             return state.records.in_brief(self.spec.coordinator);
         }
-        let (finished, _committed) = state.told.counts();
-        let undecided = state.drives.len() + state.recovering.len();
+        let reported_outcomes = &state.told;
+        let (finished, _committed) = reported_outcomes.counts();
+        let in_progress = &state.drives;
+        let undecided = in_progress.len() + state.recovering.len();
         NodeStatus {
             role: Role::Coordinator,
             leader: Some(self.spec.coordinator),
@@ -41,7 +40,9 @@ impl ThreePhaseCommit {
         }
 
         let mut rows = state.records.rows(&state.locks);
-        for (transaction, backup) in state.leads.iter().take(TRANSACTIONS_LISTED_MAX) {
+        // List the transactions that this participant has taken over as backup coordinator.
+        let taken_over = &state.leads;
+        for (transaction, backup) in taken_over.iter().take(TRANSACTIONS_LISTED_MAX) {
             let progress = self.describe_termination(backup);
             rows.push((
                 "coordinating",
@@ -84,18 +85,21 @@ impl ThreePhaseCommit {
             ));
         }
         rows.extend(recovering_rows(state));
-        rows.push(("outcomes", state.told.in_words()));
+        let reported_outcomes = &state.told;
+        rows.push(("outcomes", reported_outcomes.in_words()));
         rows
     }
 
     fn describe_wait(&self, state: &State) -> String {
         let spec = &self.spec;
-        if !state.drives.is_empty() {
+        let has_undecided = !state.drives.is_empty();
+        let awaits_outcome_acks = !state.telling.is_empty();
+        if has_undecided {
             format!(
                 "votes (timeout {}), replies (timeout {})",
                 spec.vote_timeout, spec.reply_timeout
             )
-        } else if !state.telling.is_empty() {
+        } else if awaits_outcome_acks {
             format!("acks; resends every {}", spec.reply_timeout)
         } else {
             "requests".to_owned()

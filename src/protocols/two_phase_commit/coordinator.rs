@@ -7,8 +7,7 @@
 //!
 //! Messages that are sent after `Outbox::save` are held back until that write is durable. The
 //! outbox's `react`, `ignore`, `count` and `decide_on` only record in the trace what the node did
-//! and why. `has_rules_of_0_7` is true in replays of runs that were recorded up to release 0.7.0,
-//! which logged aborts later or not at all.
+//! and why.
 
 use std::collections::BTreeSet;
 
@@ -115,7 +114,7 @@ impl Step<'_> {
         };
         if !yes {
             self.out.react(Reaction::AbortsOnNo);
-            return self.abort(transaction, Some(node));
+            return self.abort_after_no(transaction, node);
         }
         active.yes.insert(node);
         self.out.count(Counted::YesVotes, active.yes.len(), self.config.participant_count());
@@ -137,14 +136,13 @@ impl Step<'_> {
                 self.out.note(ProtocolEvent::Suspects(Address::Node(node)));
             }
         }
-        self.abort(transaction, None);
+        self.abort_after_timeout(transaction);
     }
 
     /// Decides to commit and starts phase two. The log write is the commit point, so no message is
     /// sent until it is durable.
     fn commit(&mut self, transaction: CallId) {
-        self.state.active.remove(&transaction);
-        self.out.disarm(Timer::Votes(transaction));
+        self.stop_collecting_votes(transaction);
         self.state.committed.insert(transaction, BTreeSet::new());
         let write_id = self.log_decision(transaction, Decision::Commit);
         let ended = ProtocolEvent::TransactionEnded { transaction, commit: true };
@@ -179,33 +177,55 @@ impl Step<'_> {
         }
     }
 
-    /// Decides to abort and tells the participants (phase two). `refused_by` is the participant
-    /// that voted NO, or `None` after a timeout.
-    ///
-    /// The abort is sent once, since a participant that misses it will ask. After a NO it need not
-    /// wait for the disk, because the voter's log rules out a commit. After a timeout every vote may
-    /// be YES, so only this log stops a copy of the request from committing after a crash.
-    ///
-    /// The response to the client always waits for the disk, so that a late retry cannot commit a
-    /// request that was rejected.
-    fn abort(&mut self, transaction: CallId, refused_by: Option<u16>) {
+    /// Aborts because the participant `refused_by` voted NO. The others can be told without waiting
+    /// for the disk, because that voter's log rules out a commit.
+    fn abort_after_no(&mut self, transaction: CallId, refused_by: u16) {
+        self.stop_collecting_votes(transaction);
+        self.send_then_log_abort(transaction, Some(refused_by));
+        self.reject_request(transaction);
+    }
+
+    /// Aborts because a vote is missing. Every vote may have been YES, so only the coordinator's
+    /// log stops a copy of the request from committing after a crash. The participants are
+    /// therefore told only once the abort is durable, except in replays of runs from release 0.7.0
+    /// or earlier.
+    fn abort_after_timeout(&mut self, transaction: CallId) {
+        self.stop_collecting_votes(transaction);
+        if self.out.has_rules_of_0_7() {
+            self.send_then_log_abort(transaction, None);
+        } else {
+            self.log_then_send_abort(transaction);
+        }
+        self.reject_request(transaction);
+    }
+
+    fn stop_collecting_votes(&mut self, transaction: CallId) {
         self.state.active.remove(&transaction);
         self.out.disarm(Timer::Votes(transaction));
+    }
+
+    /// Sends the abort without waiting for the disk, and then logs it.
+    fn send_then_log_abort(&mut self, transaction: CallId, except: Option<u16>) {
+        self.out.note(ProtocolEvent::TransactionEnded { transaction, commit: false });
+        self.send_abort(transaction, except);
+        self.log_decision(transaction, Decision::Abort);
+    }
+
+    /// Logs the abort, and sends it once it is durable.
+    fn log_then_send_abort(&mut self, transaction: CallId) {
+        let write_id = self.log_decision(transaction, Decision::Abort);
         let ended = ProtocolEvent::TransactionEnded { transaction, commit: false };
-        // The branches differ in order: an abort that is sent after `log_decision` waits for the
-        // disk, and one that is sent before does not.
-        if refused_by.is_some() || self.out.has_rules_of_0_7() {
-            self.out.note(ended);
-            self.send_abort(transaction, refused_by);
-            self.log_decision(transaction, Decision::Abort);
-        } else {
-            let write_id = self.log_decision(transaction, Decision::Abort);
-            self.note_once_durable(write_id, ended);
-            self.send_abort(transaction, None);
-        }
+        self.note_once_durable(write_id, ended);
+        self.send_abort(transaction, None);
+    }
+
+    /// Tells the client that its write was aborted. Call this after logging the abort: the response
+    /// must wait for the disk, so that a late retry cannot commit a request that was rejected.
+    fn reject_request(&mut self, transaction: CallId) {
         self.out.answer(transaction, Outcome::Refused);
     }
 
+    /// Sends the abort once, without retransmission, since a participant that misses it will ask.
     fn send_abort(&mut self, transaction: CallId, except: Option<u16>) {
         for node in self.config.participants().filter(|node| Some(*node) != except) {
             self.send(node, Message::abort(transaction));
@@ -236,26 +256,36 @@ impl Step<'_> {
             return self.out.ignore(Reason::Undecided); // The decision will be broadcast.
         }
 
-        let mut commit = self.state.committed.contains_key(&transaction);
-        if !commit && !self.out.has_rules_of_0_7() {
-            match self.state.records.outcomes.of(transaction) {
-                // The outcome is still known for a while after the last acknowledgement.
-                KnownOutcome::Committed => commit = true,
-                // The transaction was lost in a crash. Log the presumed abort, so that its ID is
-                // never used again. The client's request stays undecided, because a later attempt
-                // may commit.
-                KnownOutcome::Nothing => {
-                    self.persist_change(Change::abort(transaction));
-                }
-                KnownOutcome::Aborted | KnownOutcome::Forgotten => {}
-            }
-        }
-
+        let commit = self.resolve_outcome(transaction) == Decision::Commit;
         self.out.react(Reaction::TellsOutcome(Some(commit)));
         if !commit {
             self.out.decide_on(transaction, DecisionKind::PresumesAbort(Address::Node(node)));
         }
         self.send(node, Message::Outcome(transaction, commit));
+    }
+
+    /// Returns the outcome of a transaction that is no longer collecting votes. If there is no
+    /// record of it, presumes an abort and logs that.
+    fn resolve_outcome(&mut self, transaction: CallId) -> Decision {
+        if self.state.committed.contains_key(&transaction) {
+            return Decision::Commit;
+        }
+        // Replays of runs from release 0.7.0 or earlier presume an abort at once, and do not log
+        // it.
+        if self.out.has_rules_of_0_7() {
+            return Decision::Abort;
+        }
+        match self.state.records.outcomes.of(transaction) {
+            // The outcome is still known for a while after the last acknowledgement.
+            KnownOutcome::Committed => Decision::Commit,
+            KnownOutcome::Aborted | KnownOutcome::Forgotten => Decision::Abort,
+            // The transaction was lost in a crash. Log the presumed abort, so that its ID is never
+            // used again. The client's request stays undecided, because a later attempt may commit.
+            KnownOutcome::Nothing => {
+                self.persist_change(Change::abort(transaction));
+                Decision::Abort
+            }
+        }
     }
 
     /// After a restart, resends the logged commits. Undecided transactions left no log record and

@@ -90,19 +90,24 @@ impl Step<'_> {
             self.apply_outcome(transaction, commit);
         } else {
             self.out.react(Reaction::NeedsNoOutcome);
-            let opposite = if commit { KnownOutcome::Aborted } else { KnownOutcome::Committed };
-            if self.state.records.outcomes.of(transaction) == opposite {
-                // Decisions are final (atomic commit property AC2), so only record the conflict. It
-                // can be caused by a heuristic decision, a Byzantine node or a lost log.
-                let details = [transaction.key(), u64::from(commit)];
-                self.out.note(ProtocolEvent::Other("outcomes differ", details));
-            }
+            self.report_if_outcome_conflicts(transaction, commit);
         }
 
         // Acknowledge the coordinator's commit even if it is a duplicate, since the first
         // acknowledgement may have been lost.
         if commit && self.config.spec.acks && self.config.is_coordinator(from) {
             self.out.send(self.config.spec.coordinator, Message::Ack(transaction));
+        }
+    }
+
+    /// Records in the trace if a received outcome contradicts this participant's own. The cause can
+    /// be a heuristic decision, a Byzantine node or a lost log. Its own outcome does not change,
+    /// because decisions are final (atomic commit property AC2).
+    fn report_if_outcome_conflicts(&mut self, transaction: CallId, commit: bool) {
+        let opposite = if commit { KnownOutcome::Aborted } else { KnownOutcome::Committed };
+        if self.state.records.outcomes.of(transaction) == opposite {
+            let details = [transaction.key(), u64::from(commit)];
+            self.out.note(ProtocolEvent::Other("outcomes differ", details));
         }
     }
 
@@ -160,30 +165,37 @@ impl Step<'_> {
         self.out.arm(Timer::Decision(transaction), self.config.spec.decision_timeout.0.clone());
     }
 
-    /// Responds to a peer's decision request. A participant that has not voted aborts, which is
-    /// safe because a commit needs its vote. The abort is persisted before the reply is sent.
+    /// Responds to a peer's decision request. A participant that has not voted aborts.
     pub(super) fn on_peer_decision_request(&mut self, node: u16, transaction: CallId) {
         let response = match self.state.records.outcomes.of(transaction) {
             KnownOutcome::Committed => Message::commit(transaction),
             KnownOutcome::Aborted => Message::abort(transaction),
             KnownOutcome::Forgotten => Message::Uncertain(transaction),
-            KnownOutcome::Nothing if self.state.records.prepared.contains_key(&transaction) => {
-                Message::Uncertain(transaction)
-            }
-            KnownOutcome::Nothing if !is_served(transaction) => {
-                return self.out.ignore(Reason::Invalid);
-            }
             KnownOutcome::Nothing => {
-                let write_id = self.persist_change(Change::abort(transaction));
-                let ended = ProtocolEvent::TransactionEnded { transaction, commit: false };
-                self.note_once_durable(write_id, ended);
-                self.out.react(Reaction::AbortsUnvoted);
-                Message::abort(transaction)
+                let is_in_doubt = self.state.records.prepared.contains_key(&transaction);
+                if is_in_doubt {
+                    Message::Uncertain(transaction)
+                } else if is_served(transaction) {
+                    self.abort_before_voting(transaction);
+                    Message::abort(transaction)
+                } else {
+                    // The client's number is above the supported maximum.
+                    return self.out.ignore(Reason::Invalid);
+                }
             }
         };
         let outcome = if let Message::Outcome(_, commit) = response { Some(commit) } else { None };
         self.out.react(Reaction::TellsOutcome(outcome));
         self.send(node, response);
+    }
+
+    /// Aborts a transaction on which this participant has not voted. This is safe because a commit
+    /// needs its vote. Later messages are held until the abort is durable.
+    fn abort_before_voting(&mut self, transaction: CallId) {
+        let write_id = self.persist_change(Change::abort(transaction));
+        let ended = ProtocolEvent::TransactionEnded { transaction, commit: false };
+        self.note_once_durable(write_id, ended);
+        self.out.react(Reaction::AbortsUnvoted);
     }
 
     /// After a restart, immediately asks for the outcome of each prepared transaction in the log.

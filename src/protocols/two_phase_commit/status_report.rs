@@ -14,7 +14,8 @@ impl TwoPhaseCommit {
         if !self.is_coordinator(state.me) {
             return state.records.in_brief(self.spec.coordinator);
         }
-        let (ended, _) = state.told.counts();
+        let reported_outcomes = &state.told;
+        let (ended, _committed) = reported_outcomes.counts();
         NodeStatus {
             role: Role::Coordinator,
             leader: Some(self.spec.coordinator),
@@ -58,15 +59,20 @@ impl TwoPhaseCommit {
             let votes = format!("{} of {} yes", active.yes.len(), self.participant_count());
             lines.push(("votes", format!("{}: {votes}", transaction_name(*transaction))));
         }
-        lines.push(("outcomes", state.told.in_words()));
+        let reported_outcomes = &state.told;
+        lines.push(("outcomes", reported_outcomes.in_words()));
         Report { glance: self.status_summary(state), rows: lines, ..Report::default() }
     }
 
     fn describe_wait(&self, state: &State) -> String {
-        match (state.active.len(), state.committed.len()) {
-            (0, 0) => "requests".to_owned(),
-            (0, _) => format!("acks; resends every {}", self.spec.ack_timeout),
-            _ => format!("votes; aborts after {}", self.spec.vote_timeout),
+        let awaits_votes = !state.active.is_empty();
+        let awaits_acks = !state.committed.is_empty();
+        if awaits_votes {
+            format!("votes; aborts after {}", self.spec.vote_timeout)
+        } else if awaits_acks {
+            format!("acks; resends every {}", self.spec.ack_timeout)
+        } else {
+            "requests".to_owned()
         }
     }
 }

@@ -21,17 +21,30 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 /// - `Contrary`: the same forgery, but only some recipients get it.
 /// - `Denial`: hides accepted entries, and replies `Promise` or `Accepted` instead of `Refusal`.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
-    if lie_kind == LieKind::Denial {
-        return match *msg {
-            // A refusal without a slot rejects a `Prepare` or a heartbeat, and becomes an empty
-            // promise. One with a slot rejects an `Accept`, and becomes an acceptance.
-            Message::Promise { ballot, .. } | Message::Refusal { ballot, slot: NO_SLOT, .. } => {
-                Some(Message::Promise { ballot, decided: 0, accepted: Entries::NONE })
-            }
-            Message::Refusal { ballot, slot, .. } => Some(Message::Accepted { ballot, slot }),
-            _ => None,
-        };
+    match lie_kind {
+        LieKind::Value | LieKind::Contrary => forge_commands(msg),
+        LieKind::Denial => forge_denial(msg),
     }
+}
+
+fn forge_denial(msg: &Message) -> Option<Message> {
+    let empty_promise = |ballot| Message::Promise { ballot, decided: 0, accepted: Entries::NONE };
+    match *msg {
+        Message::Promise { ballot, .. } => Some(empty_promise(ballot)),
+        Message::Refusal { ballot, slot, .. } => {
+            // A refusal without a slot rejects a `Prepare` or a heartbeat.
+            let rejects_accept = slot != NO_SLOT;
+            Some(if rejects_accept {
+                Message::Accepted { ballot, slot }
+            } else {
+                empty_promise(ballot)
+            })
+        }
+        _ => None,
+    }
+}
+
+fn forge_commands(msg: &Message) -> Option<Message> {
     match msg {
         Message::Promise { ballot, decided, accepted } => Some(Message::Promise {
             ballot: *ballot,

@@ -25,6 +25,10 @@ use crate::sim::{
     Reason, Role, WriteId,
 };
 
+/// The highest possible write ID. Reporting it as saved makes every pending write count as
+/// complete.
+const ALL_WRITES: WriteId = WriteId(u64::MAX);
+
 impl Step<'_> {
     // Phase 1: leader election.
 
@@ -89,9 +93,9 @@ impl Step<'_> {
         if self.state.role == Role::Leader {
             return self.out.ignore(Reason::HasQuorum);
         }
-        // Reject a promise that no correct acceptor can send. One that promises has decided at most
-        // `ENTRIES_MAX` slots more than this node, and has accepted at most `AHEAD_MAX` beyond
-        // those. The sum is less than twice `AHEAD_MAX`.
+        // Reject a promise that no correct acceptor can send. A correct acceptor promises only if
+        // it has decided at most `ENTRIES_MAX` slots more than this node, and it accepts at most
+        // `AHEAD_MAX` slots beyond those. The sum is less than twice `AHEAD_MAX`.
         let slot_max = self.state.decided + 2 * AHEAD_MAX;
         if decided > slot_max || accepted.as_slice().iter().any(|(slot, _)| *slot > slot_max) {
             return self.out.ignore(Reason::OutOfRange);
@@ -139,7 +143,7 @@ impl Step<'_> {
         let last_reported = reported.last_key_value().map_or(0, |(slot, _)| *slot);
         let last_chosen = self.state.chosen.last().copied().unwrap_or(0);
         let last = decided.max(last_reported).max(last_chosen);
-        self.state.next = last + 1;
+        self.state.next = last + 1; // The slot for the next client request.
         self.out.decide(DecisionKind::RecoversLog { last });
 
         for slot in decided + 1..=last {
@@ -226,17 +230,14 @@ impl Step<'_> {
     fn persist_proposals(&mut self) {
         self.save();
         if !self.paxos.spec.sync_first {
-            // The highest possible ID makes every pending write count as complete.
-            self.on_saved(WriteId(u64::MAX));
+            self.on_saved(ALL_WRITES);
         }
     }
 
     /// Handles a completed disk write. The leader's own acceptance of each proposal in that write
     /// is now durable, so it is counted towards the quorum.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
-        while let Some(acceptance) =
-            self.state.own.pop_front_if(|pending| pending.ticket <= write_id)
-        {
+        while let Some(acceptance) = self.state.pop_durable_acceptance(write_id) {
             if acceptance.ballot == self.state.ballot && self.state.role == Role::Leader {
                 self.on_accepted(self.state.me, acceptance.ballot, acceptance.slot);
             }

@@ -130,7 +130,8 @@ impl Step<'_> {
     pub(super) fn on_catch_up(&mut self, from: u16, entries: &Entries) {
         self.out.react(Reaction::CatchesUp);
         let decided_before = self.state.decided;
-        self.learn_decided(entries, u64::MAX);
+        let no_slot_limit = u64::MAX; // Unlike in a promise, every entry here is decided.
+        self.learn_decided(entries, no_slot_limit);
         if self.state.decided > decided_before && entries.as_slice().len() >= TAUGHT_MAX {
             self.send(from, Message::Ask { first: self.state.decided + 1 });
         }

@@ -210,4 +210,10 @@ impl State {
         ];
         invariants.into_iter().find(|(_, holds)| !holds).map(|(statement, _)| statement)
     }
+
+    /// Removes and returns the oldest of the leader's own acceptances that waits for the disk,
+    /// provided that the writes up to `saved` have made it durable.
+    pub(super) fn pop_durable_acceptance(&mut self, saved: WriteId) -> Option<SelfAcceptance> {
+        self.own.pop_front_if(|pending| pending.ticket <= saved)
+    }
 }
