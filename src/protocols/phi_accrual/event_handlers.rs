@@ -2,18 +2,24 @@
 //!
 //! A monitoring node evaluates a peer's suspicion level φ on two timers. `Timer::Silence` fires
 //! when φ is due to reach the threshold, and each heartbeat postpones it. `Timer::Look` polls all
-//! peers at a fixed interval. A `Judge` computes φ, and its `patience` is the silence at which φ
-//! reaches the threshold.
+//! peers at a fixed interval.
 //!
-//! Each peer has a `Window` of its recent heartbeat intervals, from which φ is computed. `Span(1)`
-//! is one microsecond, the shortest delay for which a timer is armed here. `state.peers[0]` is
-//! about node 1.
+//! φ is computed from how long the peer has been silent, and a `Window` of its recent heartbeat
+//! intervals. `state.peers[0]` is about node 1.
 
 use super::sampling::Arrival;
 use super::{ClockReading, Detector, Heartbeat, Level, Peer, PhiAccrual, State, Timer, Window};
 use crate::sim::{Address, Awaited, DecisionKind, Outbox, ProtocolEvent, Reaction, Reason, Span};
 
+/// The shortest delay for which a timer is armed: one microsecond.
+const DELAY_MIN: Span = Span(1);
+
 impl PhiAccrual {
+    /// Returns how long a peer can be silent before its φ reaches the threshold.
+    fn silence_limit(&self, peer: &Peer) -> Span {
+        self.spec.judge().patience(&peer.window)
+    }
+
     /// Arms the timers of a node that has just booted. Returns its detector state for each node,
     /// which is `None` for a node that it does not monitor.
     pub(super) fn start_monitoring(
@@ -33,7 +39,7 @@ impl PhiAccrual {
             level: Level::default(),
             suspected: false,
         };
-        let timeout = self.spec.judge().patience(&initial.window).max(Span(1));
+        let timeout = self.silence_limit(&initial).max(DELAY_MIN);
         let mut peers = Vec::with_capacity(usize::from(self.nodes));
         for node in 1..=self.nodes {
             if is_monitor && node != me {
@@ -99,7 +105,7 @@ impl PhiAccrual {
             out.note(ProtocolEvent::Trusts(Address::Node(from)));
         }
 
-        let timeout = self.spec.judge().patience(&peer.window).max(Span(1));
+        let timeout = self.silence_limit(peer).max(DELAY_MIN);
         out.arm(Timer::Silence(from), timeout..=timeout);
     }
 
@@ -145,8 +151,8 @@ impl PhiAccrual {
         self.evaluate_peer(state, node, out);
         let Some(peer) = state.peer(node).filter(|peer| !peer.suspected) else { return };
         let silence = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
-        let remaining = self.spec.judge().patience(&peer.window) - silence;
-        let wait = remaining.max(state.local_pause.grace_left(out.monotonic())).max(Span(1));
+        let remaining = self.silence_limit(peer) - silence;
+        let wait = remaining.max(state.local_pause.grace_left(out.monotonic())).max(DELAY_MIN);
         out.arm(Timer::Silence(node), wait..=wait);
     }
 }

@@ -29,13 +29,17 @@ pub(super) enum Arrival {
 impl Arrival {
     pub fn of(beat: Heartbeat, last: Option<Heartbeat>) -> Arrival {
         let Some(last) = last else { return Arrival::First };
-        // The difference is 0 for the same boot, positive for an earlier boot, and `None` for a
-        // later boot.
-        match last.life.checked_sub(beat.life) {
-            Some(0) if beat.number > last.number => Arrival::Next,
-            Some(distance) if distance <= BOOT_DISTANCE_MAX.0 => Arrival::Stale,
-            _ => Arrival::AfterRestart,
+        let boot_id = beat.life;
+        let last_boot_id = last.life;
+        if boot_id == last_boot_id {
+            return if beat.number > last.number { Arrival::Next } else { Arrival::Stale };
         }
+        if boot_id > last_boot_id {
+            return Arrival::AfterRestart;
+        }
+        // The heartbeat seems to be from an earlier boot.
+        let was_last_id_forged = last_boot_id - boot_id > BOOT_DISTANCE_MAX.0;
+        if was_last_id_forged { Arrival::AfterRestart } else { Arrival::Stale }
     }
 }
 

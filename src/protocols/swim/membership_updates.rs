@@ -1,12 +1,12 @@
 //! Precedence and dissemination of SWIM's membership updates.
 //!
-//! An update carries a `Claim` that a member is alive, suspect or dead in some incarnation, and a
-//! `seal`, which is that member's signature on the incarnation. The greater claim wins, and joins
-//! the gossip queue (`State::news`). `Member::told` counts how often it has been sent since.
+//! An update claims that a member is alive, suspect or dead in some *incarnation*, a number that
+//! the member raises to refute a claim about itself. Claims are ordered by incarnation, and then as
+//! alive < suspect < dead. For example, "n2 is suspect in incarnation 3" overrides "n2 is alive in
+//! incarnation 3", and n2 refutes it with "n2 is alive in incarnation 4".
 //!
-//! An *incarnation* is a number that a member raises to refute a claim about itself. Claims are
-//! ordered by incarnation, and then as alive < suspect < dead. `Member::over` is the period in
-//! which a suspicion expires.
+//! A claim that overrides the known one joins the gossip queue, `State::news`, and is piggybacked
+//! on a limited number of outgoing messages.
 
 use smallvec::SmallVec;
 
@@ -16,6 +16,9 @@ use super::probing::Step;
 use super::state::{Delta, Member};
 use crate::mechanisms::rules::REPEAT_REFUTATION;
 use crate::sim::{Address, Awaited, DecisionKind, ProtocolEvent, Signed};
+
+/// The expiry period of a member that is not suspected.
+const NO_EXPIRY: u64 = 0;
 
 impl Step<'_> {
     /// Applies the membership updates piggybacked on a message.
@@ -27,21 +30,24 @@ impl Step<'_> {
             }
             if update.of == self.state.me {
                 self.on_update_about_self(from, update);
-                continue;
+            } else {
+                self.on_update_about_peer(from, update);
             }
-
-            let mut claim = update.claim;
-            if self.swim.spec.incarnation_signatures {
-                if !has_valid_signature(update) {
-                    self.reject_unsigned(from);
-                    continue;
-                }
-                // Downgrade another member's report of a death to a suspicion, so that the accused
-                // member can refute it if it is alive.
-                claim.health = claim.health.min(Health::Suspect);
-            }
-            self.update_member(update.of, claim, update.seal);
         }
+    }
+
+    fn on_update_about_peer(&mut self, from: Address, update: &MembershipUpdate) {
+        let MembershipUpdate { of: node, claim, seal: signature } = *update;
+        if !self.swim.spec.incarnation_signatures {
+            return self.update_member(node, claim, signature);
+        }
+        if !has_valid_signature(update) {
+            return self.reject_unsigned(from);
+        }
+        // Downgrade another member's report of a death to a suspicion, so that the accused member
+        // can refute it if it is alive.
+        let health = if claim.health == Health::Dead { Health::Suspect } else { claim.health };
+        self.update_member(node, Claim { health, ..claim }, signature);
     }
 
     /// Records in the trace that the signature check has stopped an update from `from`.
@@ -66,7 +72,7 @@ impl Step<'_> {
             // The claim is already refuted, but the sender has missed the refutation. Perhaps every
             // member has, because lost messages count towards the retransmission limit too. Gossip
             // it again, unless it is still queued or the `REPEAT_REFUTATION` rule is off.
-            let is_queued = self.state.member(me).told.is_some();
+            let is_queued = self.state.member(me).is_queued_for_gossip();
             if !is_queued && self.out.follows(REPEAT_REFUTATION) {
                 self.queue_gossip(me);
             }
@@ -83,42 +89,61 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Other("lives, incarnation", [incarnation, 0]));
 
         let claim = Claim { incarnation, health: Health::Alive };
-        let seal = Some(self.out.sign(incarnation));
-        let times_sent = self.state.member(me).told;
-        self.state.members.insert(me, Member { claim, seal, over: 0, told: times_sent });
+        let signature = Some(self.out.sign(incarnation));
+        let old = self.state.member(me);
+        self.state.members.insert(me, Member { claim, seal: signature, over: NO_EXPIRY, ..old });
         self.queue_gossip(me);
     }
 
     /// Records a claim about the status of `node`, and queues it for gossip, unless the claim
-    /// already held takes precedence.
-    pub fn update_member(&mut self, node: u16, claim: Claim, seal: Option<Signed<u64>>) {
+    /// already held takes precedence. `signature` is that node's signature on the incarnation.
+    pub fn update_member(&mut self, node: u16, claim: Claim, signature: Option<Signed<u64>>) {
         let old = self.state.member(node);
         if claim <= old.claim {
             return;
         }
 
-        // Move the member between the `suspects` and `dead` indexes to match its new status.
-        if old.claim.health == Health::Suspect {
-            self.state.suspects.remove(&(old.over, node));
-        } else if old.claim.health == Health::Dead {
-            self.state.dead.remove(&node);
-        }
-        let mut expiry_period = 0;
-        if claim.health == Health::Suspect {
-            let suspicion_timeout = self.swim.patience();
-            expiry_period = self.state.period + suspicion_timeout;
-            self.state.suspects.insert((expiry_period, node));
-        } else if claim.health == Health::Dead {
-            self.state.dead.insert(node);
-        }
+        self.remove_from_health_index(node, &old);
+        let expiry_period = self.add_to_health_index(node, claim.health);
         self.state
             .members
-            .insert(node, Member { claim, seal, over: expiry_period, told: old.told });
+            .insert(node, Member { claim, seal: signature, over: expiry_period, ..old });
 
         if claim.health != old.claim.health {
             self.report_health_change(Address::Node(node), old.claim.health, claim.health);
         }
         self.queue_gossip(node);
+    }
+
+    /// Removes a member from the set of suspects or of dead members, according to its `old` status.
+    fn remove_from_health_index(&mut self, node: u16, old: &Member) {
+        match old.claim.health {
+            Health::Alive => {}
+            Health::Suspect => {
+                self.state.suspects.remove(&(old.expiry_period(), node));
+            }
+            Health::Dead => {
+                self.state.dead.remove(&node);
+            }
+        }
+    }
+
+    /// Adds a member to the set of suspects or of dead members, according to its new `health`.
+    /// Returns the period in which its suspicion expires, or `NO_EXPIRY` if it is not suspected.
+    fn add_to_health_index(&mut self, node: u16, health: Health) -> u64 {
+        match health {
+            Health::Alive => NO_EXPIRY,
+            Health::Suspect => {
+                let suspicion_timeout = self.swim.patience();
+                let expiry_period = self.state.period + suspicion_timeout;
+                self.state.suspects.insert((expiry_period, node));
+                expiry_period
+            }
+            Health::Dead => {
+                self.state.dead.insert(node);
+                NO_EXPIRY
+            }
+        }
     }
 
     /// Records a change of status in the trace, where `Buries` means "declares dead". Also
@@ -143,18 +168,18 @@ impl Step<'_> {
             // Remove the member from `suspects` here, because `update_member` below may ignore the
             // update and leave it there. The loop would then never end.
             self.state.suspects.remove(&(expiry_period, node));
-            let Member { claim, seal, .. } = self.state.member(node);
+            let Member { claim, seal: signature, .. } = self.state.member(node);
             self.out.decide(DecisionKind::timeout(Awaited::Refutation, Address::Node(node)));
-            self.update_member(node, Claim { health: Health::Dead, ..claim }, seal);
+            self.update_member(node, Claim { health: Health::Dead, ..claim }, signature);
         }
     }
 
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
     pub fn on_probe_failed(&mut self, node: u16) {
-        let Member { claim, seal, .. } = self.state.member(node);
+        let Member { claim, seal: signature, .. } = self.state.member(node);
         self.out.decide(DecisionKind::timeout(Awaited::Ack, Address::Node(node)));
         let health = if self.swim.spec.suspicion { Health::Suspect } else { Health::Dead };
-        self.update_member(node, Claim { health, ..claim }, seal);
+        self.update_member(node, Claim { health, ..claim }, signature);
     }
 
     /// Queues a member's status for gossip.
@@ -206,6 +231,9 @@ impl Step<'_> {
 fn has_valid_signature(update: &MembershipUpdate) -> bool {
     let incarnation = update.claim.incarnation;
     let owner = Address::Node(update.of);
-    incarnation == 0
-        || update.seal.is_some_and(|seal| seal.signer() == owner && *seal.value() == incarnation)
+    if incarnation == 0 {
+        return true;
+    }
+    let Some(signature) = update.seal else { return false };
+    signature.signer() == owner && *signature.value() == incarnation
 }

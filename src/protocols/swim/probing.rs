@@ -24,6 +24,10 @@ use crate::sim::{
 /// Maximum number of random draws for an eligible peer, before falling back to a linear scan.
 const DRAWS_MAX: u32 = 16;
 
+/// The number in a ping that is not part of a probe. Probes are numbered from 1, so the ack to such
+/// a ping cannot be mistaken for the ack to a probe.
+const NO_PROBE: u64 = 0;
+
 /// Context for handling one event.
 pub(super) struct Step<'a> {
     pub swim: &'a Swim,
@@ -130,18 +134,21 @@ impl<'a> Step<'a> {
         (1..=self.swim.nodes).contains(&node) && node != self.state.me
     }
 
-    /// Handles an ack from member `from`. If this member pinged `target` on behalf of member `by`
-    /// (an indirect probe), it forwards the target's ack to `by`.
+    /// Relays an ack to the member `by`, on whose behalf this member pinged `target`.
+    fn forward_ack(&mut self, from: u16, target: u16, by: u16, number: u64) {
+        // Forward only an ack that comes from the target itself.
+        if !self.is_peer(by) || from != target {
+            return self.out.ignore(Reason::Invalid);
+        }
+        self.out.react(Reaction::ForwardsAck { to: by });
+        self.send(by, Body::Ack { target, by, number });
+    }
+
+    /// Handles an ack from member `from`, which says that `target` is alive.
     fn on_ack(&mut self, from: u16, target: u16, by: u16, number: u64) {
-        if by != self.state.me {
-            // This member is a helper. Forward only an ack that comes from the target itself.
-            if self.is_peer(by) && from == target {
-                self.out.react(Reaction::ForwardsAck { to: by });
-                self.send(by, Body::Ack { target, by, number });
-            } else {
-                self.out.ignore(Reason::Invalid);
-            }
-            return;
+        let is_helper = by != self.state.me;
+        if is_helper {
+            return self.forward_ack(from, target, by, number);
         }
 
         // The ack is for this member. It ends the current probe only if it has that probe's number,
@@ -217,9 +224,7 @@ impl<'a> Step<'a> {
     /// Pings `node` outside the probe schedule. The only purpose is to tell `node` that it is
     /// considered suspect or dead.
     fn ping_with_status(&mut self, node: u16) {
-        // Use probe number 0. Real probes are numbered from 1, so the ack to this ping cannot be
-        // mistaken for the ack to a probe.
-        self.send(node, Body::Ping { by: self.state.me, number: 0 });
+        self.send(node, Body::Ping { by: self.state.me, number: NO_PROBE });
     }
 
     /// Occasionally pings a member that was declared dead. The ping tells the member so, and if it
@@ -249,8 +254,7 @@ impl<'a> Step<'a> {
         // Look for a live peer in the rest of the current probe order. If there is none, reshuffle
         // and scan the whole order once more.
         for _ in 0..2 {
-            while let Some(node) = self.state.order.get(self.state.place).copied() {
-                self.state.place += 1;
+            while let Some(node) = self.state.next_in_probe_order() {
                 if !self.state.is_dead(node) {
                     return Some(node);
                 }
@@ -269,8 +273,7 @@ impl<'a> Step<'a> {
             rng = mix(rng);
             order.swap(last, (rng % (last as u64 + 1)) as usize);
         }
-        self.state.order = Arc::from(order);
-        self.state.place = 0;
+        self.state.restart_probe_order(Arc::from(order));
     }
 
     /// Picks a random peer that is eligible, or returns `None` if there is none.

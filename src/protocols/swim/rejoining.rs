@@ -2,8 +2,8 @@
 //!
 //! A restarted member assumes that all others are alive, and the gossip about earlier failures has
 //! ended. Its own probes would take up to two passes through the group to find them. So the acks
-//! to its first pings list every known failure, as `memberlist` sends its whole state to a member
-//! that joins.
+//! to its first pings list every known failure. Similarly, the widely used SWIM library
+//! `memberlist` sends its whole state to a member that joins.
 //!
 //! A probe's number is that of the protocol period in which it starts. It has two parts, so that a
 //! peer can tell from a ping that its sender has just restarted:
@@ -12,8 +12,7 @@
 //!   high 40 bits: time of the boot, in µs | low 24 bits: periods since the boot
 //! ```
 //!
-//! A member that has been up since the start of the run booted at time 0. `memberlist` is a widely
-//! used SWIM library.
+//! A member that has been up since the start of the run booted at time 0.
 
 use super::message::{Body, Health, Message};
 use super::probing::Step;
@@ -37,12 +36,11 @@ impl Step<'_> {
     /// Returns whether the probe `number` is among its sender's first after a restart. The very
     /// first is not enough, because it may be lost, or reach a member that has just restarted too.
     pub fn is_rejoining(&self, number: u64) -> bool {
-        let count = periods_since_boot(number);
-        // The two differ if the high bits hold a boot time other than 0.
-        let has_restarted = count != number;
+        let boot_time = number >> COUNT_BITS;
+        let has_restarted = boot_time != 0;
         // Allow as many probes as the number of times that an update is gossiped.
         let retransmit_limit = u64::from(self.swim.tellings());
-        has_restarted && count <= retransmit_limit
+        has_restarted && periods_since_boot(number) <= retransmit_limit
     }
 
     /// Sends a message that also lists every member that is suspected or declared dead.

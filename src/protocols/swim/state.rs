@@ -26,6 +26,18 @@ pub struct Member {
     pub told: Option<u16>,
 }
 
+impl Member {
+    /// Returns the period in which the suspicion of this member expires, if it is suspected.
+    pub(super) const fn expiry_period(&self) -> u64 {
+        self.over
+    }
+
+    /// Returns whether this member's status is in the gossip queue.
+    pub(super) const fn is_queued_for_gossip(&self) -> bool {
+        self.told.is_some()
+    }
+}
+
 /// A probe in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Probe {
@@ -129,6 +141,19 @@ impl State {
     /// Returns whether this member believes `node` to be alive, suspect or dead.
     pub fn health(&self, node: u16) -> Health {
         self.member(node).claim.health
+    }
+
+    /// Returns the next member in the probe order and advances past it, or `None` at the end.
+    pub(super) fn next_in_probe_order(&mut self) -> Option<u16> {
+        let node = *self.order.get(self.place)?;
+        self.place += 1;
+        Some(node)
+    }
+
+    /// Starts a new pass through the members, in the given order.
+    pub(super) fn restart_probe_order(&mut self, order: Arc<[u16]>) {
+        self.order = order;
+        self.place = 0;
     }
 
     /// Returns an invariant that this state violates, if any.
