@@ -1,31 +1,24 @@
 //! Measurements of one run: every request, every violation, and when each fault was active.
 //!
 //! They are collected by replaying the run. Along the way, the oracles (property checkers) raise
-//! *findings*. A finding of severity `Deviation` is a tolerated error, and any other is a
-//! *violation*. At the end, each oracle gives a *verdict* on its property.
-//!
-//! The *SLO* is the scenario's limit on the latency of a request.
-//!
-//! Two properties report lost writes, but their findings name only some of the writes, so the rest
-//! are worked out here. For `no_lost_write`, the request history is compared with the values on the
-//! new primary. For `durable`, a second replay stops at each election that lost writes, and
-//! inspects the new leader's log.
+//! findings. A finding of severity `Deviation` is a tolerated error, and any other is a violation.
+//! At the end, each oracle gives a verdict on its property.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use super::lost_writes::LostWrites;
 use crate::lab::assessment::properties::is_rate;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::session::read_checker::{BadRead, ReadChecker};
 use crate::lab::session::request_log::{Contract, Status};
 use crate::lab::{Scenario, Session, Trial};
-use crate::oracles::failures::{durable, no_lost_write};
 use crate::oracles::state::observed_health;
-use crate::oracles::{Finding, History, Operation, Severity, Signal, Subject, Verdict};
+use crate::oracles::{Finding, History, Operation, Severity, Signal, Verdict};
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant,
-    MessageClass, Op, Outcome, ProcessState, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
+    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, MessageClass, Op,
+    Outcome, ProcessState, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
 };
 
 /// A client's address, and the client's serial number for one request.
@@ -106,13 +99,6 @@ struct Recovery {
     at: Instant,
 }
 
-#[derive(Debug)]
-struct Election {
-    at: Instant,
-    leader: Address,
-    term: u64,
-}
-
 /// A call from one service to another.
 #[derive(Debug)]
 struct ServiceCall {
@@ -131,6 +117,7 @@ pub struct Measurements {
     pub violations: Vec<Finding>,
     pub verdicts: Vec<Verdict>,
     pub faults: BTreeMap<FaultId, ActivePeriod>,
+    /// The scenario's limit on the latency of a request.
     pub slo: Span,
     pub end: Instant,
     /// The request attempts that got no response or a late one.
@@ -140,14 +127,7 @@ pub struct Measurements {
     pub has_crash: bool,
     read_checker: Option<ReadChecker>,
     recoveries: Vec<Recovery>,
-    /// The acknowledged writes lost in each failover, keyed by the failover's event. Findings name
-    /// only a few of these writes.
-    lost_in_failover: BTreeMap<EventId, BTreeSet<RequestId>>,
-    /// The elections in which the new leader's log lacked acknowledged writes.
-    lossy_elections: BTreeMap<EventId, Election>,
-    /// The writes in the last leader's log, used to detect lost writes that were later restored.
-    /// Empty unless some leader was elected without all acknowledged writes.
-    pub final_log_writes: BTreeSet<RequestId>,
+    pub lost_writes: LostWrites,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     /// The first link that each fault impaired.
@@ -173,7 +153,7 @@ impl Measurements {
         let start = Trial::with(scenario, session.seed(), session.journal().to_vec(), trace_level);
 
         let mut run = Measurements::of_trial(scenario, start.clone(), session.clock());
-        run.record_election_losses(start);
+        run.lost_writes.record_election_losses(start, run.end);
         run
     }
 
@@ -314,86 +294,14 @@ impl Measurements {
     fn observe_signal(&mut self, record: &Record, signal: &Signal) {
         match signal {
             Signal::Raised(finding) if finding.grade == Severity::Deviation => {}
-            Signal::Raised(finding) => self.observe_violation(record, finding),
+            Signal::Raised(finding) => {
+                self.lost_writes.observe_violation(record, finding, &self.requests);
+                self.violations.push(finding.clone());
+            }
             Signal::Cleared { property, at, .. } => {
                 self.recoveries.push(Recovery { property, at: *at });
             }
         }
-    }
-
-    /// Records a violation. If it reports a lost write, also records the failover's losses, or
-    /// notes the election for `record_election_losses`.
-    fn observe_violation(&mut self, record: &Record, finding: &Finding) {
-        if finding.property == no_lost_write::KIND.property {
-            self.record_failover_losses(record);
-        }
-        if finding.property == durable::KIND.property
-            && let EventKind::Noted(ProtocolEvent::Role { epoch: term, .. }) = record.what
-            && let Some(leader) = record.who
-        {
-            self.lossy_elections.insert(record.id, Election { at: record.at, leader, term });
-        }
-        self.violations.push(finding.clone());
-    }
-
-    /// Records the acknowledged writes that a failover lost. A write is lost if it is newer than
-    /// the value that the new primary holds for the same key, or if it holds none.
-    fn record_failover_losses(&mut self, record: &Record) {
-        // `Found` is the event in which a new primary reports the values that it holds.
-        let EventKind::Noted(ProtocolEvent::Found(stored)) = &record.what else { return };
-        let primary_values: BTreeMap<u64, u64> =
-            stored.iter().map(|version| (version.key, version.value)).collect();
-        let writes_by_key_and_value: BTreeMap<(u64, u64), &Request> = self
-            .requests
-            .iter()
-            .filter(|request| request.is_success())
-            .filter_map(|request| Some((request.written()?, request)))
-            .collect();
-
-        let mut lost = BTreeSet::new();
-        for (&(key, _), write) in &writes_by_key_and_value {
-            // Every write has a unique value, so the primary's value identifies the write that
-            // survived. A write is newer if it began after that one had ended.
-            let is_lost = match primary_values.get(&key) {
-                Some(&value) => writes_by_key_and_value
-                    .get(&(key, value))
-                    .is_some_and(|surviving| write.operation.called_at > surviving.ended),
-                None => true,
-            };
-            if is_lost {
-                lost.insert(write.operation.call);
-            }
-        }
-        self.lost_in_failover.insert(record.id, lost);
-    }
-
-    /// Replays `trial` from its start, to find the writes that each lossy election lost.
-    fn record_election_losses(&mut self, mut trial: Trial) {
-        if self.lossy_elections.is_empty() {
-            return;
-        }
-        for (event, election) in &self.lossy_elections {
-            trial.run(election.at, |_, _| ControlFlow::Continue(()));
-            if let Some(lost) = writes_missing_from_new_leader(&trial, election) {
-                self.lost_in_failover.insert(*event, lost);
-            }
-        }
-
-        // A missing write that reappears in the final leader's log was not lost permanently.
-        trial.run(self.end, |_, _| ControlFlow::Continue(()));
-        self.final_log_writes = writes_of_last_leader(&trial).unwrap_or_default();
-    }
-
-    /// Returns whether the write that a finding reports as lost is in the last leader's log.
-    pub fn is_write_in_final_log(&self, finding: &Finding) -> bool {
-        let Subject::Call(client, serial) = finding.subject else { return false };
-        finding.property == durable::KIND.property
-            && self.final_log_writes.contains(&(client, serial))
-    }
-
-    /// Lists the writes lost in the failover that a finding reports.
-    pub fn lost_writes(&self, finding: &Finding) -> impl Iterator<Item = RequestId> {
-        self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
     }
 
     /// Returns whether the property of `finding` was reported as violated while the run was in
@@ -434,37 +342,4 @@ impl Measurements {
     pub fn rejected_count(&self) -> u64 {
         self.count(|request| request.status == Status::Rejected)
     }
-}
-
-/// Returns the acknowledged writes that the log of a new leader lacks. `trial` must have stopped at
-/// the time of the election.
-fn writes_missing_from_new_leader(
-    trial: &Trial,
-    election: &Election,
-) -> Option<BTreeSet<RequestId>> {
-    let cluster = trial.oracles().truth();
-    let leader_log = &cluster.member(election.leader)?.log;
-    let decisions = cluster.logs();
-    // Check the log up to the last acknowledged write, but skip what later terms decided.
-    let last_index = decisions.acknowledged().min(decisions.decided_up_to(election.term));
-
-    let mut missing = BTreeSet::new();
-    for index in 1..=last_index {
-        let Some(decision) = decisions.get(index) else { continue };
-        let is_in_log = leader_log.get(index).is_some_and(|entry| entry.slot == decision.entry);
-        if decision.acknowledged.is_some() && !is_in_log {
-            // A log entry's value encodes the id of the request that wrote it.
-            missing.extend(CallId::of_key(decision.entry.value));
-        }
-    }
-    Some(missing)
-}
-
-/// Returns the writes in the log of the leader with the highest term, if there was a leader.
-fn writes_of_last_leader(trial: &Trial) -> Option<BTreeSet<RequestId>> {
-    let cluster = trial.oracles().truth();
-    let (_, leader) = cluster.last_led()?;
-    let log = &cluster.member(leader.by)?.log;
-    let entries = (1..=log.len()).filter_map(|index| log.get(index));
-    Some(entries.filter_map(|entry| CallId::of_key(entry.slot.value)).collect())
 }

@@ -1,13 +1,9 @@
 //! The *impact* of a failure: how many requests, writes or violations it comprises.
 //!
-//! An oracle (a property checker) reports a violation as a *finding*. Counting the findings would
-//! not give the impact, because one finding may cover a key, a failover or a window of time. So the
-//! impact is counted from the requests of the run.
-//!
-//! A finding's `grade` is `Failure` if clients saw it, and `Breach` if it violates an internal
-//! invariant. A finding *names* a request if that request is its `subject`. An *incident* is a
-//! group of violations with a common cause. A *sliding-window* property limits the share of bad
-//! requests among the recent ones.
+//! A property checker reports a violation as a `Finding`. Counting the findings would not give the
+//! impact, because one finding may cover a key, a failover or a window of time. For example, a
+//! single finding about the success rate can stand for hundreds of failed requests. So the impact
+//! is counted from the requests of the run, by the `CountingRule` of the violated property.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +40,14 @@ pub enum ImpactUnit {
 
 impl ImpactUnit {
     pub fn is_safety(self) -> bool {
-        self <= ImpactUnit::SafetyViolation
+        matches!(
+            self,
+            ImpactUnit::LostWrite
+                | ImpactUnit::WrongRead
+                | ImpactUnit::StaleRead
+                | ImpactUnit::StaleResponse
+                | ImpactUnit::SafetyViolation
+        )
     }
 }
 
@@ -69,7 +72,8 @@ impl Period {
     }
 }
 
-/// All violations of one property, in a run or in one incident.
+/// All violations of one property, in a whole run or in one incident (a group of violations with a
+/// common cause).
 #[derive(Clone, Debug)]
 pub struct Impact<'a> {
     pub unit: ImpactUnit,
@@ -105,13 +109,14 @@ pub fn impacts<'a>(
     // before invariant violations, and a specific stall comes before a general lack of progress.
     impacts.sort_by_key(|impact| {
         let first = impact.first;
-        (impact.unit, first.grade == Severity::Breach, impact.is_no_progress(), first.at)
+        let is_invariant_violation = first.grade == Severity::Breach;
+        (impact.unit, is_invariant_violation, impact.is_no_progress(), first.at)
     });
     impacts
 }
 
 /// Counts the impacts of the whole run, worst first. If availability was violated, every failed
-/// request counts, whether or not a finding names it.
+/// request counts, whether or not a finding is about it.
 pub fn of_whole_run(run: &Measurements) -> Vec<Impact<'_>> {
     let violations: Vec<&Finding> = run.violations.iter().collect();
     let failed: Vec<&Request> =
@@ -126,6 +131,42 @@ pub fn of_whole_run(run: &Measurements) -> Vec<Impact<'_>> {
         }
     }
     impacts
+}
+
+/// Which requests count towards the impact of a property's violations.
+enum CountingRule {
+    /// A consistency model: the wrong and the stale reads since the first violation.
+    Consistency,
+    /// The wrong reads, and also the violations themselves. A value that no client wrote violates
+    /// integrity even if no client reads it.
+    Integrity,
+    /// A limit on the share of bad requests among the recent ones, such as the success rate: the
+    /// requests that are bad in this way.
+    SlidingWindow(ImpactUnit),
+    /// The requests that failed.
+    Availability,
+    /// The requests that were slow or are overdue.
+    Latency,
+    /// Any other property: the lost writes, if its findings report any.
+    Other,
+}
+
+impl CountingRule {
+    fn of(property: &str) -> CountingRule {
+        let rules = [
+            (linearizable::KIND.property, CountingRule::Consistency),
+            (regular_register::KIND.property, CountingRule::Consistency),
+            (integrity::KIND.property, CountingRule::Integrity),
+            (SERVED.property, CountingRule::SlidingWindow(ImpactUnit::FailedRequest)),
+            (WHOLE.property, CountingRule::SlidingWindow(ImpactUnit::PartialResponse)),
+            (SLOWDOWN_KIND.property, CountingRule::SlidingWindow(ImpactUnit::SlowRequest)),
+            (FRESH.property, CountingRule::SlidingWindow(ImpactUnit::StaleResponse)),
+            (available::KIND.property, CountingRule::Availability),
+            (latency_slo::KIND.property, CountingRule::Latency),
+        ];
+        let entry = rules.into_iter().find(|(name, _)| *name == property);
+        entry.map_or(CountingRule::Other, |(_, rule)| rule)
+    }
 }
 
 /// The violations of one property, whose impact is to be counted.
@@ -154,30 +195,31 @@ impl<'finding> Violations<'_, 'finding> {
     /// property. Returns no impact if the property is not about requests, or if none was harmed.
     fn request_impacts(&self) -> Vec<Impact<'finding>> {
         let first = self.first();
-        let property = first.property;
-        let named: BTreeSet<RequestId> =
+        // The requests that the findings are about.
+        let subjects: BTreeSet<RequestId> =
             self.findings.iter().filter_map(|finding| request_id(finding)).collect();
 
         let mut impacts = Vec::new();
-        // A consistency model is violated by wrong or stale reads. Integrity is violated by a value
-        // that no client wrote, even if nobody reads it, so its violations count as well.
-        if property == linearizable::KIND.property || property == regular_register::KIND.property {
-            let since_first = Period { start: first.at, end: self.period.end };
-            impacts.extend(self.bad_reads(BadRead::Wrong, ImpactUnit::WrongRead, since_first));
-            impacts.extend(self.bad_reads(BadRead::Stale, ImpactUnit::StaleRead, since_first));
-        } else if property == integrity::KIND.property {
-            impacts.extend(self.bad_reads(BadRead::Wrong, ImpactUnit::WrongRead, self.period));
-            impacts.push(self.impact(ImpactUnit::SafetyViolation, self.findings.len()));
-        } else if let Some(unit) = sliding_window_unit(property) {
-            impacts.extend(self.bad_window_requests(unit));
-        } else if property == available::KIND.property {
-            impacts.extend(self.failed_requests(&named));
-        } else if property == latency_slo::KIND.property {
-            impacts.push(self.late_requests(&named));
-        } else if first.grade == Severity::Failure && !named.is_empty() {
-            // The branches above handle the other client-visible failures, so findings that name a
-            // request here are lost writes.
-            impacts.push(self.lost_writes(named));
+        match CountingRule::of(first.property) {
+            CountingRule::Consistency => {
+                let since_first = Period { start: first.at, end: self.period.end };
+                impacts.extend(self.bad_reads(BadRead::Wrong, ImpactUnit::WrongRead, since_first));
+                impacts.extend(self.bad_reads(BadRead::Stale, ImpactUnit::StaleRead, since_first));
+            }
+            CountingRule::Integrity => {
+                impacts.extend(self.bad_reads(BadRead::Wrong, ImpactUnit::WrongRead, self.period));
+                impacts.push(self.impact(ImpactUnit::SafetyViolation, self.findings.len()));
+            }
+            CountingRule::SlidingWindow(unit) => impacts.extend(self.bad_window_requests(unit)),
+            CountingRule::Availability => impacts.extend(self.failed_requests(&subjects)),
+            CountingRule::Latency => impacts.push(self.late_requests(&subjects)),
+            CountingRule::Other => {
+                // Of the remaining failures that clients see, only a lost write is about a request.
+                let is_seen_by_clients = first.grade == Severity::Failure;
+                if is_seen_by_clients && !subjects.is_empty() {
+                    impacts.push(self.lost_writes(subjects));
+                }
+            }
         }
         impacts
     }
@@ -238,18 +280,19 @@ impl<'finding> Violations<'_, 'finding> {
         }
     }
 
-    /// Counts the failed requests that the findings name, and the unreported failures from `GRACE`
-    /// before the first to `GRACE` after the last. A rejection goes unreported if a write succeeded
-    /// between it and the other failures.
-    fn failed_requests(&self, named: &BTreeSet<RequestId>) -> Option<Impact<'finding>> {
-        let is_named = |request: &Request| named.contains(&request.operation.call);
-        let first = self.run.requests.iter().find(|request| is_named(request))?;
-        let last = self.run.requests.iter().rfind(|request| is_named(request))?;
+    /// Counts the failed requests in `subjects`, and those around them that have no finding.
+    ///
+    /// For example, a rejected request gets no finding if a write succeeded between it and the
+    /// other failures. It still counts if it ended within `GRACE` of the outage.
+    fn failed_requests(&self, subjects: &BTreeSet<RequestId>) -> Option<Impact<'finding>> {
+        let is_subject = |request: &Request| subjects.contains(&request.operation.call);
+        let first = self.run.requests.iter().find(|request| is_subject(request))?;
+        let last = self.run.requests.iter().rfind(|request| is_subject(request))?;
         let shortly_before = Instant(first.ended.0.saturating_sub(GRACE.0));
         let outage =
             Period { start: self.period.start.max(shortly_before), end: last.ended + GRACE };
 
-        // A failure that another incident's finding names is counted in that incident.
+        // A failure that has a finding in another incident is counted in that incident.
         let reported: BTreeSet<RequestId> = self
             .run
             .violations
@@ -261,30 +304,30 @@ impl<'finding> Violations<'_, 'finding> {
             let is_unreported_failure = request.status.is_failed()
                 && outage.contains(request.ended)
                 && !reported.contains(&request.operation.call);
-            is_named(request) || is_unreported_failure
+            is_subject(request) || is_unreported_failure
         })
     }
 
-    /// Counts the overdue requests if the findings name one, and otherwise the slow requests.
-    fn late_requests(&self, named: &BTreeSet<RequestId>) -> Impact<'finding> {
-        if self.run.overdue().any(|request| named.contains(&request.call)) {
+    /// Counts the overdue requests if `subjects` includes one, and otherwise the slow requests.
+    fn late_requests(&self, subjects: &BTreeSet<RequestId>) -> Impact<'finding> {
+        if self.run.overdue().any(|request| subjects.contains(&request.call)) {
             return self.impact(ImpactUnit::OverdueRequest, self.run.overdue().count());
         }
         // A late abort is a failed request, and is not counted twice.
         let slow = self.count_requests(ImpactUnit::SlowRequest, &|request| {
-            named.contains(&request.operation.call) && request.status != Status::Rejected
+            subjects.contains(&request.operation.call) && request.status != Status::Rejected
         });
         slow.unwrap_or_else(|| self.impact(ImpactUnit::SlowRequest, self.findings.len()))
     }
 
     /// Counts the writes that were lost permanently or, if all reappeared, all that were lost. Each
-    /// write counts once, even if several findings name it.
-    fn lost_writes(&self, named: BTreeSet<RequestId>) -> Impact<'finding> {
-        let mut lost = named;
+    /// write counts once, even if several findings are about it.
+    fn lost_writes(&self, subjects: BTreeSet<RequestId>) -> Impact<'finding> {
+        let mut lost = subjects;
         for finding in self.findings {
-            lost.extend(self.run.lost_writes(finding));
+            lost.extend(self.run.lost_writes.in_failover(finding));
         }
-        let permanently_lost = lost.difference(&self.run.final_log_writes).count();
+        let permanently_lost = lost.difference(&self.run.lost_writes.final_log).count();
         let count = if permanently_lost > 0 { permanently_lost } else { lost.len() };
         self.impact(ImpactUnit::LostWrite, count)
     }
@@ -314,17 +357,6 @@ impl<'finding> Violations<'_, 'finding> {
     fn last(&self) -> &'finding Finding {
         self.findings[self.findings.len() - 1]
     }
-}
-
-/// Returns what a sliding-window property counts, or `None` for any other property.
-fn sliding_window_unit(property: &str) -> Option<ImpactUnit> {
-    let units = [
-        (SERVED.property, ImpactUnit::FailedRequest),
-        (WHOLE.property, ImpactUnit::PartialResponse),
-        (SLOWDOWN_KIND.property, ImpactUnit::SlowRequest),
-        (FRESH.property, ImpactUnit::StaleResponse),
-    ];
-    units.into_iter().find(|(name, _)| *name == property).map(|(_, unit)| unit)
 }
 
 fn request_id(finding: &Finding) -> Option<RequestId> {

@@ -2,11 +2,7 @@
 //!
 //! Cause analysis explains some violations with a *causal chain*, which names the faults to blame.
 //! The chains are grouped first, by their faults. Then every violation of the run is assigned to
-//! one of the groups, and the impact of each group is counted.
-//!
-//! A violation is a `Finding` of a property checker. Its `grade` is `Failure` if clients saw it,
-//! `Breach` if it violates an internal invariant, and `Stall` if progress stopped. A `Deviation` is
-//! a tolerated error, and no violation. The *impact* is the number of requests or writes harmed.
+//! one of the groups, and the requests or writes that each group harmed are counted.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -48,7 +44,8 @@ pub fn incidents<'a>(run: &'a Measurements, chains: &[&'a Chain]) -> Vec<Violati
     let mut drafts = group_chains(run, chains);
     assign_violations(run, &mut drafts);
 
-    // A safety failure of one incident ends the period in which the previous one counts its harm.
+    // If two incidents cause stale reads from 5 s and from 9 s, the first must stop counting them
+    // at 9 s. So each incident needs to know when the others began to fail.
     let safety_failures: Vec<Instant> =
         drafts.iter().filter_map(Draft::first_safety_failure).collect();
     let mut incidents: Vec<ViolationGroup> =
@@ -63,6 +60,7 @@ pub fn incidents<'a>(run: &'a Measurements, chains: &[&'a Chain]) -> Vec<Violati
 /// Groups the causal chains of violations by incident. Each group starts with its worst chain.
 fn group_chains<'a>(run: &Measurements, chains: &[&'a Chain]) -> Vec<Draft<'a>> {
     let mut worst_first = chains.to_vec();
+    // A `Deviation` is a tolerated error, and no violation.
     worst_first.retain(|chain| chain.finding.grade != Severity::Deviation);
     // Sort by the kind of harm. For the same kind, what clients saw comes before an invariant.
     worst_first.sort_by_cached_key(|chain| {
@@ -90,7 +88,8 @@ fn group_chains<'a>(run: &Measurements, chains: &[&'a Chain]) -> Vec<Draft<'a>> 
 ///
 /// It does if both blame the same faults. It also does if `lesser` blames a subset of those faults
 /// and the two chains overlap in time. If `worst` is a safety violation, its effects last, so no
-/// overlap is needed.
+/// overlap is needed. For example, if F1 and F2 together lose a write, a later stale read that is
+/// blamed on F1 alone belongs to the same incident.
 fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
     let lesser_faults = faults(lesser);
     let worst_faults = faults(worst);
@@ -131,14 +130,15 @@ fn most_likely_incident(
         .iter()
         .enumerate()
         .filter(|(_, draft)| draft.is_safety == is_safety && draft.may_absorb(run, violation))
-        .max_by_key(|(_, draft)| {
-            // Rank each incident by the findings that it explains up to the violation's time: first
-            // by whether one has the same property, and then by how late that finding is.
-            let explained = draft.chains.iter().map(|chain| &chain.finding);
-            let earlier = explained.filter(|finding| finding.at <= violation.at);
-            earlier.map(|finding| (finding.property == violation.property, finding.at)).max()
-        })
+        .max_by_key(|(_, draft)| draft.closeness_to(violation))
         .map(|(index, _)| index)
+}
+
+/// How close an explained finding is to a later violation. The first field counts most.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Closeness {
+    has_same_property: bool,
+    at: Instant,
 }
 
 impl<'a> Draft<'a> {
@@ -146,24 +146,45 @@ impl<'a> Draft<'a> {
         self.chains.iter().flat_map(|chain| findings(chain)).map(FindingKey::of).collect()
     }
 
+    const fn is_analysed(&self) -> bool {
+        !self.chains.is_empty()
+    }
+
     /// Returns whether a violation that no causal chain lists may join this incident. Its cause is
     /// unknown, so these conditions avoid blaming it on an unrelated fault.
     fn may_absorb(&self, run: &Measurements, violation: &Finding) -> bool {
-        let blames_nothing = self.chains.is_empty();
-        // A final stall appears only in the verdicts at the end of the run.
-        let is_final_stall =
-            violation.grade == Severity::Stall && !run.was_reported_live(violation);
-        let repeats_invariant_violation = violation.grade == Severity::Breach
-            && self.chains.iter().any(|chain| chain.finding.property == violation.property);
-        // A pending request is one that is still in flight at the end of the run.
+        // An incident that was not analysed blames no fault, so it cannot blame a wrong one.
+        if !self.is_analysed() {
+            return true;
+        }
+        // This stall was not reported during the run, but only in the verdicts at its end.
+        if violation.grade == Severity::Stall && !run.was_reported_live(violation) {
+            return true;
+        }
+        // The incident already explains a violation of the same invariant.
+        let is_invariant_violation = violation.grade == Severity::Breach;
+        if is_invariant_violation
+            && self.chains.iter().any(|chain| chain.finding.property == violation.property)
+        {
+            return true;
+        }
+        // The incident or the violation is about a request that is still in flight at the end.
         let explains_pending_request =
             self.chains.iter().any(|chain| explain_pending_request::is_of_one(chain));
+        explains_pending_request || is_about_overdue_request(run, violation)
+    }
 
-        blames_nothing
-            || is_final_stall
-            || repeats_invariant_violation
-            || explains_pending_request
-            || is_about_overdue_request(run, violation)
+    /// Rates the closest finding that this incident explains up to the time of `violation`. Returns
+    /// `None`, which ranks lowest, if it explains none by then.
+    fn closeness_to(&self, violation: &Finding) -> Option<Closeness> {
+        let explained = self.chains.iter().map(|chain| &chain.finding);
+        explained
+            .filter(|finding| finding.at <= violation.at)
+            .map(|finding| Closeness {
+                has_same_property: finding.property == violation.property,
+                at: finding.at,
+            })
+            .max()
     }
 
     /// Returns when clients first saw a safety violation of this incident.
@@ -219,6 +240,11 @@ impl<'a> ViolationGroup<'a> {
 
     pub fn is_safety(&self) -> bool {
         self.worst().unit.is_safety()
+    }
+
+    /// Returns whether cause analysis has explained any of the incident's violations.
+    pub const fn is_analysed(&self) -> bool {
+        !self.chains.is_empty()
     }
 
     /// Returns the faults behind any of the incident's violations.

@@ -183,22 +183,27 @@ impl ReportContext<'_> {
         let Period { start, end } = impact.period;
         let mut entry = TimelineEntry::new(Stage::Failure, start, self.describe_harm(impact));
 
-        // A service graph's entry gets the share of requests that were harmed. A cluster's entry
-        // gets the first violation as an example, unless the counted requests begin at another
-        // time, or the violation is about a lost write that reappeared.
+        // A service graph's entry gets the share of requests that were harmed, and a cluster's
+        // entry gets an example.
         if self.session.scenario().services().is_some() {
             let all_requests = self.run.count(|request| impact.period.contains(request.ended));
             let share = percent(impact.count, all_requests);
             if share > 0 && end > start {
                 let _ = write!(entry.text, " ({share}% of all requests in that period)");
             }
-        } else if start == impact.first.at && !self.run.is_write_in_final_log(impact.first) {
+        } else if self.is_first_violation_an_example(impact) {
             if matches!(impact.unit, ImpactUnit::StaleRead | ImpactUnit::WrongRead) {
                 entry.evidence = self.evidence_rows(impact.first);
             }
             entry.example = Some(self.example(impact, &entry.evidence));
         }
         entry
+    }
+
+    /// Returns whether the first violation can illustrate the requests that `impact` counts. It
+    /// must have the time of the first of them, and must not be about a lost write that reappeared.
+    fn is_first_violation_an_example(&self, impact: &Impact) -> bool {
+        impact.period.start == impact.first.at && !self.run.lost_writes.is_restored(impact.first)
     }
 
     /// Formats an impact's class, count and end: `omission failure: 3 requests failed, the last at
@@ -339,18 +344,18 @@ fn section_title(incident: &ViolationGroup) -> String {
 /// general lack of progress, convergence or delivery.
 fn is_specific_stall(impact: &Impact) -> bool {
     let property = impact.first.property;
-    impact.unit == ImpactUnit::Stall
-        && !impact.is_no_progress()
-        && property != convergence::KIND.property
-        && property != eventual_delivery::KIND.property
+    let is_general = impact.is_no_progress()
+        || property == convergence::KIND.property
+        || property == eventual_delivery::KIND.property;
+    impact.unit == ImpactUnit::Stall && !is_general
 }
 
 /// Names an impact. An outage that outlasts its trigger is called metastable only if a feedback
 /// loop sustains it. If the analysis found no such loop, it is called a slow recovery.
 fn impact_title(incident: &ViolationGroup, impact: &Impact) -> String {
-    let is_explained = !incident.chains.is_empty();
     let is_sustained = incident.chains.iter().any(|chain| chain.has_feedback());
-    if impact.first.property == metastable::KIND.property && is_explained && !is_sustained {
+    if impact.first.property == metastable::KIND.property && incident.is_analysed() && !is_sustained
+    {
         return "slow recovery".to_owned();
     }
     impact.title()

@@ -6,27 +6,29 @@
 //! 2. `group_violations` groups the violations into *incidents*, by their *causal chains*. A chain
 //!    leads from faults through errors to a failure, and comes from cause analysis.
 //! 3. `incident_section` writes a section for each incident, and `suggest_fixes` adds its fixes.
-//! 4. `summary_line` writes the first line, and `harmless_faults_and_errors` the closing notes.
-//!
-//! A *cluster* is a set of nodes that run one protocol, and a *service graph* is a set of services
-//! that call each other. A scenario's `expect` entries state what its run should show, and its
-//! `what_if` entries what a rerun with one change should show.
+//! 4. `summary_line` writes the first line, and `closing_notes` the last lines.
 
+mod closing_notes;
 mod collect_run_data;
 mod count_impact;
 mod describe_faults;
 mod format_times_and_ids;
 mod group_violations;
-mod harmless_faults_and_errors;
+mod health_notes;
 mod incident_section;
+mod lost_writes;
 mod passed_checks;
 mod render;
+mod run_harm;
 mod service_summary;
 mod short_form;
 mod suggest_fixes;
+mod summary_cause;
+mod summary_effect;
 mod summary_line;
 #[cfg(test)]
 mod tests;
+mod unblamed_faults;
 
 use std::collections::BTreeSet;
 
@@ -68,7 +70,9 @@ pub struct Report {
     /// The short explanation that follows the summary. `None` if no cause was analysed.
     short_form: Option<ShortForm>,
     notes: Vec<Note>,
+    /// The scenario's claims about this run.
     expect: Expectations,
+    /// The scenario's claims about reruns with one change.
     what_if: Expectations,
     /// Service instance names for the nodes of a service graph.
     names: Names,
@@ -184,8 +188,9 @@ impl Report {
         let session = source.session;
         let run = Measurements::of_session(session);
         let faults = InjectedFault::all(session, &run);
-        // A cluster with SLOs has service levels too, but only a service graph's report is worded
-        // in terms of them. So the context gets them only for a service graph.
+        // A scenario is either a service graph, whose services call each other, or a cluster, whose
+        // nodes run one protocol. A cluster with SLOs has service levels too, but its report is not
+        // worded in terms of them, so the context does not get them.
         let services = Services::of(session, run.faults.len());
         let is_service_graph = session.service_levels().is_some();
         let context = ReportContext {

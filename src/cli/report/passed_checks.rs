@@ -7,8 +7,8 @@
 use itertools::Itertools;
 
 use super::Note;
+use super::closing_notes::NAMED_MAX;
 use super::collect_run_data::Request;
-use super::harmless_faults_and_errors::NAMED_MAX;
 use super::incident_section::ReportContext;
 use crate::lab::service_levels::Recovery;
 use crate::oracles::errors::{agreement, leader_completeness, state_machine_safety, validity};
@@ -23,6 +23,49 @@ use crate::sim::Instant;
 
 /// The percentage of the run's last requests that must succeed to show a recovery.
 const RECOVERED_PERCENT: u64 = 90;
+
+/// What must happen in a run for a property to be tested. For example, agreement is not tested if
+/// no node decided anything, and a failure detector's completeness is not tested without a crash.
+enum Prerequisite {
+    Decision,
+    Crash,
+    Recovery,
+    EndedRequest,
+    SuccessfulRead,
+    SuccessfulRequest,
+    Nothing,
+}
+
+impl Prerequisite {
+    fn of(verdict: &Verdict) -> Prerequisite {
+        let consensus = [
+            &agreement::KIND,
+            &validity::KIND,
+            &state_machine_safety::KIND,
+            &leader_completeness::KIND,
+        ];
+        let completeness = [&membership_completeness::KIND, &strong_completeness::KIND];
+        let availability = [&available::KIND, &windowed_slos::SERVED, &consensus_progress::KIND];
+        let consistency = [&linearizable::KIND, &regular_register::KIND];
+        let is_about_requests = verdict.grade == Severity::Failure;
+
+        if is_about(verdict, &consensus) {
+            Prerequisite::Decision
+        } else if is_about(verdict, &completeness) {
+            Prerequisite::Crash
+        } else if is_about(verdict, &[&metastable::KIND]) {
+            Prerequisite::Recovery
+        } else if is_about(verdict, &availability) {
+            Prerequisite::EndedRequest
+        } else if is_about(verdict, &consistency) {
+            Prerequisite::SuccessfulRead
+        } else if is_about_requests {
+            Prerequisite::SuccessfulRequest
+        } else {
+            Prerequisite::Nothing
+        }
+    }
+}
 
 impl ReportContext<'_> {
     /// Returns the report's `passed` and `not tested` lines, which list the guarantees that were
@@ -94,34 +137,20 @@ impl ReportContext<'_> {
         is_about(verdict, &lenient) && self.is_degraded_graph()
     }
 
-    /// Returns whether the run exercised the property at all. For example, agreement is not tested
-    /// if no node decided anything, and a failure detector's completeness is not tested without a
-    /// crash.
+    /// Returns whether the run exercised the property at all.
     fn is_tested(&self, verdict: &Verdict) -> bool {
         let run = self.run;
-        let about_decisions = [
-            &agreement::KIND,
-            &validity::KIND,
-            &state_machine_safety::KIND,
-            &leader_completeness::KIND,
-        ];
-        if is_about(verdict, &about_decisions) {
-            run.has_decision
-        } else if is_about(verdict, &[&membership_completeness::KIND, &strong_completeness::KIND]) {
-            run.has_crash
-        } else if is_about(verdict, &[&metastable::KIND]) {
-            self.has_recovered()
-        } else if is_about(
-            verdict,
-            &[&available::KIND, &windowed_slos::SERVED, &consensus_progress::KIND],
-        ) {
-            !run.requests.is_empty()
-        } else if is_about(verdict, &[&linearizable::KIND, &regular_register::KIND]) {
-            // Only a successful read tests a consistency model.
-            run.requests.iter().any(|request| request.is_success() && request.written().is_none())
-        } else {
-            // Any other guarantee about requests needs one success. The rest need nothing.
-            verdict.grade != Severity::Failure || run.requests.iter().any(Request::is_success)
+        match Prerequisite::of(verdict) {
+            Prerequisite::Decision => run.has_decision,
+            Prerequisite::Crash => run.has_crash,
+            Prerequisite::Recovery => self.has_recovered(),
+            Prerequisite::EndedRequest => !run.requests.is_empty(),
+            Prerequisite::SuccessfulRead => run
+                .requests
+                .iter()
+                .any(|request| request.is_success() && request.written().is_none()),
+            Prerequisite::SuccessfulRequest => run.requests.iter().any(Request::is_success),
+            Prerequisite::Nothing => true,
         }
     }
 

@@ -4,10 +4,8 @@
 //! the summary looks for the period (during or after the faults) and the *request group* (a request
 //! type or a traffic source) in which the bad requests are concentrated.
 //!
-//! A `GroupServiceLevel`, or *level*, has the statistics of one group (or of all requests) before,
-//! during and after the faults. A *symptom* is the way in which a request is bad: it failed, got a
-//! partial response or was slow. `Recovery` is ordered from best to worst, so any value above
-//! `Unaffected` means that the faults harmed the group.
+//! A variable named `level` holds the statistics of one group (or of all requests) before, during
+//! and after the faults.
 
 use super::count_impact::ImpactUnit;
 use crate::cli::output::text_layout::percent;
@@ -108,7 +106,7 @@ impl Services {
 
     /// Returns whether failed, partial or slow requests became more frequent after a fault began.
     pub fn is_affected(&self) -> bool {
-        self.levels.overall().recovery > Recovery::Unaffected
+        was_harmed(self.levels.overall())
     }
 
     pub fn misses_slo(&self) -> bool {
@@ -141,20 +139,22 @@ impl Services {
         let candidates = if is_worse_after { [after, during] } else { [during, after] };
 
         candidates.into_iter().find(|candidate| {
-            self.affected_groups()
+            self.possibly_harmed_groups()
                 .any(|level| candidate.rate(level) > CLEARLY_HIGHER * before.rate(level))
         })
     }
 
-    fn affected_groups(&self) -> impl Iterator<Item = &GroupServiceLevel> {
+    /// Iterates over the groups that the faults harmed, and those for which that is unknown.
+    fn possibly_harmed_groups(&self) -> impl Iterator<Item = &GroupServiceLevel> {
         self.levels.levels.iter().filter(|level| level.recovery != Recovery::Unaffected)
     }
 
     fn worst_rate(&self, filter: RequestFilter) -> f64 {
-        self.affected_groups().map(|level| filter.rate(level)).fold(0.0, f64::max)
+        self.possibly_harmed_groups().map(|level| filter.rate(level)).fold(0.0, f64::max)
     }
 
-    /// Selects the symptom for the summary line, taking the first of these that applies:
+    /// Selects the symptom for the summary line: failed requests, partial responses or slow
+    /// requests. It takes the first of these that applies:
     ///
     /// 1. Failed requests, if there was an outage.
     /// 2. `violated`, the symptom of the guarantee that was violated.
@@ -214,6 +214,9 @@ impl Services {
     /// Returns the request type or traffic source in which the bad requests are concentrated. It
     /// must have nearly all of them, and a clearly higher rate than all requests together. If there
     /// is no such group, returns the service level of all requests.
+    ///
+    /// For example, if all 20 checkouts fail and the other 980 requests succeed, the summary counts
+    /// 100% of checkouts, and not 2% of all requests.
     fn worst_affected(&self, filter: RequestFilter) -> &GroupServiceLevel {
         let all = self.levels.overall();
         self.levels
@@ -250,7 +253,7 @@ impl Services {
         }
         self.levels
             .breakdown()
-            .filter(|level| level.recovery > Recovery::Unaffected)
+            .filter(|level| was_harmed(level))
             .max_by_key(|level| percent_of_before(level.before.p99, level.during.p99))
             .unwrap_or(all)
     }
@@ -287,20 +290,26 @@ impl Services {
     fn late_recovery(&self) -> Option<String> {
         let has_fault_ended = self.levels.faults.last().is_some_and(|period| period.end.is_some());
         let recovery = self.levels.overall().recovery;
-        Some(match recovery {
-            Recovery::NotRecovered if has_fault_ended => {
-                "Not recovered by the end of the run, although the fault had ended.".to_owned()
-            }
+        match recovery {
+            Recovery::NotRecovered if has_fault_ended => Some(
+                "Not recovered by the end of the run, although the fault had ended.".to_owned(),
+            ),
             Recovery::Unconfirmed => {
-                "Too few requests followed the fault to show a full recovery.".to_owned()
+                Some("Too few requests followed the fault to show a full recovery.".to_owned())
             }
-            Recovery::AfterFault(time) if time < Span::secs(1) => return None,
-            Recovery::AfterFault(time) if self.levels.faults.len() > 1 => {
-                format!("The slowest recovery took {} after a fault ended.", text::seconds(time))
+            Recovery::AfterFault(time) if time >= Span::secs(1) => {
+                Some(self.describe_recovery_time(time))
             }
-            Recovery::AfterFault(_) => english::sentence(&text::recovery(recovery)),
-            _ => return None,
-        })
+            _ => None,
+        }
+    }
+
+    fn describe_recovery_time(&self, time: Span) -> String {
+        if self.levels.faults.len() > 1 {
+            format!("The slowest recovery took {} after a fault ended.", text::seconds(time))
+        } else {
+            english::sentence(&text::recovery(Recovery::AfterFault(time)))
+        }
     }
 
     pub fn unmet_objectives(&self) -> Option<String> {
@@ -312,6 +321,11 @@ impl Services {
         let total = english::count(self.slo.len(), "SLO");
         Some(format!("{} of {total} not met: {}.", unmet.len(), first_few(unmet)))
     }
+}
+
+/// Returns whether the faults are known to have harmed a group, whether or not it has recovered.
+const fn was_harmed(level: &GroupServiceLevel) -> bool {
+    !matches!(level.recovery, Recovery::Unknown | Recovery::Unaffected)
 }
 
 fn count_partial(stats: &Stats) -> u64 {
