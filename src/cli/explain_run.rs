@@ -1,12 +1,10 @@
 //! Runs cause analysis to completion for a whole run, producing its cause chains and remedies.
 //!
-//! A *finding* is an error or a failure that an oracle has reported, and an *episode* is a group of
-//! related findings. A *cause chain* leads from faults, through errors, to an episode's findings.
-//! A fault is *contained* if a mechanism stopped it from causing a failure.
-//!
-//! Cause analysis works by *reruns*: it simulates the run again without some faults, and sees which
-//! findings remain. A chain *blames* the faults that it names as causes. A *remedy* is a change
-//! that is tested in a rerun to see whether it prevents the failures.
+//! The oracles (property checkers) report errors and failures as findings, and related findings are
+//! grouped into an *episode*, such as all the requests that time out during one outage. For each
+//! episode, cause analysis reruns the simulation without some faults and sees which findings
+//! remain. The result is a *cause chain*, which leads from the faults that it blames, through
+//! errors, to the episode's findings.
 //!
 //! Call [`chains`] first. [`remedies`], [`add_probabilities`] and [`involved_faults`] take its
 //! result.
@@ -80,7 +78,8 @@ struct Selection {
     includes_every_failure: bool,
 }
 
-/// Returns the cause chains of a run's failures and contained errors, oldest first.
+/// Returns the cause chains of a run, oldest first. They explain its failures, and the errors that
+/// a mechanism *contained*, that is, stopped from causing a failure.
 pub fn chains(session: &Session) -> Vec<ExplainedChain> {
     let selection = select_worst_episodes(session);
     let mut chains = Vec::new();
@@ -230,18 +229,17 @@ fn add_contained_faults(session: &Session, chains: &mut Vec<ExplainedChain>) {
             brief: analysis.brief(session),
         };
         let faults = blamed_faults(&explained.chain);
-        // Skip this cause chain if it blames none of the episode's faults, or if the same faults
-        // already have a chain. Also skip it if the mechanism that contained the error triggers
-        // routinely even without faults.
-        let is_redundant = faults.is_disjoint(&episode.faults) || reported.contains(&faults);
-        if is_redundant {
+        let is_unrelated = faults.is_disjoint(&episode.faults);
+        if is_unrelated || reported.contains(&faults) {
             continue;
         }
+        // A mechanism that also acts without any fault is not worth reporting.
         let is_routine = analysis.is_of_every_day();
-        if !is_routine {
-            reported.push(faults);
-            chains.push(explained);
+        if is_routine {
+            continue;
         }
+        reported.push(faults);
+        chains.push(explained);
     }
 }
 
@@ -295,7 +293,8 @@ pub fn add_probabilities(session: &Session, chains: &mut [ExplainedChain]) {
     }
 }
 
-/// Reruns the session with each candidate remedy. Returns `None` if nothing failed.
+/// Reruns the session with each candidate remedy: a change that may prevent the failures. Returns
+/// `None` if nothing failed.
 pub fn remedies(session: &Session, chains: &[ExplainedChain]) -> Option<Remedies> {
     if !chains.iter().any(ExplainedChain::is_failure) {
         return None;

@@ -5,11 +5,7 @@
 //! trial of the runs in one kind of file, and fails if any of them does not fit.
 //!
 //! The limit is `MOVES_MAX` events. [`advance`] runs a session whose result the caller needs, and
-//! [`require_fit`] only tests a scenario. Both use [`supervise`], which has three outcomes:
-//!
-//! - `Ok(None)`: the run ended within the limit.
-//! - `Ok(Some(message))`: the run stopped at the limit, so a partial result exists.
-//! - `Err(_)`: the run was rejected early, on a prediction.
+//! [`require_fit`] only tests a scenario.
 
 use crate::cli::output::progress_line::set_task;
 use crate::cli::{CliError, Result};
@@ -36,6 +32,22 @@ const AGREEING_PREDICTIONS: usize = 3;
 const STEADY_FACTOR: f64 = 1.1;
 const ADVICE: &str = "shorten the run (`until`), or lower the request rate or the node count";
 
+/// The state of a run after one batch of events.
+enum BatchEnd {
+    /// The run has reached this time, and has more events.
+    Paused(Instant),
+    Finished,
+}
+
+/// How a run ended, if it was not rejected early.
+enum RunEnd {
+    WithinLimit,
+    /// The run stopped at the limit, so only a partial result exists.
+    AtLimit {
+        message: String,
+    },
+}
+
 /// Advances the session to `until`. If it reaches the event limit first, leaves it there and
 /// returns an error message.
 ///
@@ -43,9 +55,13 @@ const ADVICE: &str = "shorten the run (`until`), or lower the request rate or th
 /// Fails early if the run is in a steady state that will exceed the limit.
 pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Result<Option<String>> {
     let scenario = session.scenario().clone();
-    supervise(name, &scenario, until, || {
+    let end = supervise(name, &scenario, until, || {
         let has_ended = session.advance_to(until, EVENTS_PER_BATCH);
-        if has_ended { None } else { Some(session.clock()) }
+        if has_ended { BatchEnd::Finished } else { BatchEnd::Paused(session.clock()) }
+    })?;
+    Ok(match end {
+        RunEnd::WithinLimit => None,
+        RunEnd::AtLimit { message } => Some(message),
     })
 }
 
@@ -57,22 +73,21 @@ pub(super) fn require_fit(name: &str, scenario: &Scenario, seed: u64, until: Spa
     let world = build_simulation::world(scenario, seed, &mut sink);
     let mut driver = Driver::new(world, build_simulation::journal(scenario));
     match supervise(name, scenario, until, || run_batch(&mut driver, &mut sink, until))? {
-        Some(limit_error) => Err(limit_error.into()),
-        None => Ok(()),
+        RunEnd::WithinLimit => Ok(()),
+        RunEnd::AtLimit { message } => Err(message.into()),
     }
 }
 
-/// Simulates one batch of events and discards their trace. Returns the time that was reached, or
-/// `None` if the run has ended.
-fn run_batch(driver: &mut Driver, sink: &mut TraceSink, until: Instant) -> Option<Instant> {
+/// Simulates one batch of events and discards their trace.
+fn run_batch(driver: &mut Driver, sink: &mut TraceSink, until: Instant) -> BatchEnd {
     let batch_end = driver.position().moves + EVENTS_PER_BATCH;
     while driver.position().moves < batch_end {
         sink.records.clear();
         if !driver.advance_to_record(until, sink) {
-            return None;
+            return BatchEnd::Finished;
         }
     }
-    Some(driver.position().at)
+    BatchEnd::Paused(driver.position().at)
 }
 
 /// Applies [`require_fit`] to each *what-if* of a scenario file: a rerun with changed settings.
@@ -158,8 +173,7 @@ fn step_end(step: &TalkStep) -> Span {
     step.until.unwrap_or(step.at)
 }
 
-/// Simulates a run batch by batch. `simulate_batch` returns the time that it reached, or `None` if
-/// the run has ended. Returns an error message if the run stopped at the event limit.
+/// Simulates a run batch by batch.
 ///
 /// # Errors
 /// Fails as soon as the run is predicted to reach the limit.
@@ -167,8 +181,8 @@ fn supervise(
     name: &str,
     scenario: &Scenario,
     until: Instant,
-    mut simulate_batch: impl FnMut() -> Option<Instant>,
-) -> Result<Option<String>> {
+    mut simulate_batch: impl FnMut() -> BatchEnd,
+) -> Result<RunEnd> {
     let limit =
         format!("the limit of {} events (messages and timers)", english::thousands(MOVES_MAX));
     let nodes = english::count(scenario.nodes, "node");
@@ -177,9 +191,9 @@ fn supervise(
 
     for batch in 0..MOVES_MAX / EVENTS_PER_BATCH {
         set_task(&format!("Simulating {nodes}, at {clock} of {until}: {name}"));
-        let Some(now) = simulate_batch() else {
+        let BatchEnd::Paused(now) = simulate_batch() else {
             set_task("");
-            return Ok(None);
+            return Ok(RunEnd::WithinLimit);
         };
         let batch_length = now.since(clock);
         clock = now;
@@ -198,7 +212,7 @@ fn supervise(
     }
 
     set_task("");
-    Ok(Some(format!("`{name}` reached {limit} at {clock}; {ADVICE}")))
+    Ok(RunEnd::AtLimit { message: format!("`{name}` reached {limit} at {clock}; {ADVICE}") })
 }
 
 /// Predicts when the run will reach the event limit, from the simulated length of one batch.

@@ -163,26 +163,41 @@ impl Run {
         switch: Switch,
         is_requested: bool,
     ) -> Option<Regression> {
-        let is_safety_mechanism = protects_safety(switch);
         let needs_margin = !is_requested && !other.harm.kinds().is_empty();
-        let regression = self.harm.worse_than(&other.harm).find_map(|harm| match harm {
-            Harm::Unsafe(_) if is_safety_mechanism && !other.harm.is_unsafe() => {
-                Some(Regression::Unsafe)
-            }
-            // Ignore any other safety violation. Either both runs are unsafe, or the mechanism only
-            // changes the timing, and so avoids the violation by chance.
-            Harm::Unsafe(_) => None,
-            Harm::Stalled(property) => Some(Regression::Reports(property)),
-            // A safety mechanism is not meant to prevent failed or slow requests.
-            _ if is_safety_mechanism => None,
-            _ => self.request_regression(other, harm, needs_margin),
-        });
+        let regression = self
+            .harm
+            .worse_than(&other.harm)
+            .find_map(|harm| self.relevant_regression(other, harm, switch, needs_margin));
         if regression.is_some() {
             return regression;
         }
 
         // Clients saw no relevant difference, so look for a hidden error that only this run has.
         if other.hidden_error(switch).is_some() { None } else { self.hidden_error(switch) }
+    }
+
+    /// Describes a `harm` in which this run is worse than `other`, if `switch` is meant to prevent
+    /// it.
+    fn relevant_regression(
+        &self,
+        other: &Run,
+        harm: Harm,
+        switch: Switch,
+        needs_margin: bool,
+    ) -> Option<Regression> {
+        let is_safety_mechanism = protects_safety(switch);
+        match harm {
+            // A mechanism that is not meant for safety only changes the timing, and so avoids a
+            // violation by chance.
+            Harm::Unsafe(_) => {
+                (is_safety_mechanism && !other.harm.is_unsafe()).then_some(Regression::Unsafe)
+            }
+            Harm::Stalled(property) => Some(Regression::Reports(property)),
+            // The remaining harms are failed, partial and slow requests, which a safety mechanism
+            // is not meant to prevent.
+            _ if is_safety_mechanism => None,
+            _ => self.request_regression(other, harm, needs_margin),
+        }
     }
 
     /// Returns the rise in requests with `harm` from `other` to this run, if it is clear.

@@ -9,10 +9,6 @@
 //! 1. Each defence that is off is turned on in a rerun. If the rerun is no better, further reruns
 //!    look for the reason: another mechanism, or lucky timing.
 //! 2. Each defence that is on is turned off in a rerun, to see whether the run gets worse.
-//!
-//! A defence *leaves a record* if the trace shows it acting. It is *requested* if the scenario or
-//! the command line sets its switch. A *rule* is a step of the protocol itself that a switch can
-//! turn off.
 
 mod measurement;
 pub(super) mod services;
@@ -43,9 +39,9 @@ const IDEMPOTENCY: Switch = "idempotency";
 pub(super) enum Defence {
     /// It is on, and it acted or the run is worse `without` it.
     On { switch: Switch, activity: Option<Activity>, without: Option<Regression> },
-    /// It is on, but has left no record, and the run does not need it.
+    /// It is on, but the trace shows no action of it, and the run does not need it.
     Idle(Switch),
-    /// It is on, but has left no record, and the run is unsafe whether it is on or off.
+    /// It is on, but the trace shows no action of it, and the run is unsafe with and without it.
     Ineffective(Switch),
     /// It is off, but the run is no worse for it.
     Off(Switch, WhyUnharmed),
@@ -80,16 +76,17 @@ impl Defence {
 }
 
 /// Lists the defences that are worth a line. Unless `is_full`, one that is on must have mattered,
-/// or be among the settings that the command line has `named`.
-pub(super) fn find(session: &Session, named: &[&str], is_full: bool) -> Vec<Defence> {
+/// or be among the settings that the command line has `overridden`.
+pub(super) fn find(session: &Session, overridden: &[&str], is_full: bool) -> Vec<Defence> {
     if session.scenario().services().is_some() {
         return Vec::new();
     }
-    let search = Search::new(session, named);
+    let search = Search::new(session, overridden);
     let mut defences: Vec<Defence> =
         search.missing().into_iter().filter_map(|switch| search.assess_missing(switch)).collect();
 
-    // Without faults, mention only requested defences. Skip one that a line already credits.
+    // Without faults, mention only the defences that the user has set. Skip one that a line already
+    // credits.
     let has_faults = !session.faults().is_empty() || session.scenario().is_scripted();
     for switch in search.present() {
         let is_relevant = has_faults || search.is_requested(switch);
@@ -104,8 +101,8 @@ pub(super) fn find(session: &Session, named: &[&str], is_full: bool) -> Vec<Defe
 /// A run, and what is needed to rerun it with other switches.
 struct Search<'a> {
     session: &'a Session,
-    /// The settings that the command line names.
-    named: &'a [&'a str],
+    /// The names of the settings that `--set` overrides.
+    overridden: &'a [&'a str],
     scenario: Scenario,
     run: Run,
     /// Whether each switch is on at the end of the run.
@@ -113,16 +110,17 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    fn new(session: &'a Session, named: &'a [&'a str]) -> Search<'a> {
+    fn new(session: &'a Session, overridden: &'a [&'a str]) -> Search<'a> {
         let scenario = as_written(session);
         let trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
         let run = Run::of(&scenario, trial, session.clock());
         let states = final_switch_states(session, &scenario);
-        Search { session, named, scenario, run, states }
+        Search { session, overridden, scenario, run, states }
     }
 
-    /// Lists the mechanisms and protocol rules that are off, although they are on by default or
-    /// were requested. Leaves out a switch that would weaken a guarantee if it were on.
+    /// Lists the switches that are off, although they are on by default or the user has set them.
+    /// Each controls a mechanism or a *rule*, which is a step of the protocol itself. Leaves out a
+    /// switch that would weaken a guarantee if it were on.
     fn missing(&self) -> Vec<Switch> {
         let defaults = default_switch_states(&self.scenario);
         let mut missing = Vec::new();
@@ -157,7 +155,7 @@ impl<'a> Search<'a> {
     /// know what the mechanism did.
     fn is_requested(&self, switch: Switch) -> bool {
         self.scenario.switches.iter().any(|planned| planned.switch == switch)
-            || self.named.iter().any(|name| same_name(switch, mechanisms::setting_id(name)))
+            || self.overridden.iter().any(|name| same_name(switch, mechanisms::setting_id(name)))
     }
 
     /// Reruns without a mechanism that is on. Returns `None` if it is not worth a line.
@@ -165,35 +163,60 @@ impl<'a> Search<'a> {
         if !is_mechanism(switch) {
             return None;
         }
-        let activity = self.run.activity.get(&switch).cloned();
-        let is_requested = self.is_requested(switch);
-        let is_wanted = is_full || is_requested;
+        if self.is_requested(switch) {
+            self.assess_requested(switch)
+        } else {
+            self.assess_unrequested(switch, is_full)
+        }
+    }
 
-        // A mechanism can work without leaving a record, as a signature does by preventing a
-        // forgery.
-        let may_have_worked = activity.is_some() || is_requested || is_part_of_protocol(switch);
+    /// Assesses a mechanism that is on, and that the user wants to know about even if it did
+    /// nothing.
+    fn assess_requested(&self, switch: Switch) -> Option<Defence> {
+        let activity = self.run.activity.get(&switch).cloned();
+        let rerun = self.rerun_without(switch);
+        let is_requested = true;
+        let without =
+            rerun.as_ref().and_then(|rerun| rerun.worse_than(&self.run, switch, is_requested));
+        if activity.is_none() && without.is_none() {
+            return self.assess_inactive(switch, &rerun?);
+        }
+        Some(Defence::On { switch, activity, without })
+    }
+
+    /// Assesses a mechanism that is on, and that the user has not asked about.
+    fn assess_unrequested(&self, switch: Switch, is_full: bool) -> Option<Defence> {
+        let activity = self.run.activity.get(&switch).cloned();
+        // A part of the protocol can work without a trace record, as a signature does by preventing
+        // a forgery.
+        let may_have_worked = activity.is_some() || is_part_of_protocol(switch);
+        if !may_have_worked {
+            return None;
+        }
         // The short report of a safety violation leaves out the defences that worked.
-        let is_off_topic = !is_wanted && self.run.harm.is_unsafe();
-        if !may_have_worked || is_off_topic {
+        if !is_full && self.run.harm.is_unsafe() {
             return None;
         }
 
-        let rerun = self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones);
-        let without =
-            rerun.as_ref().and_then(|rerun| rerun.worse_than(&self.run, switch, is_requested));
-        // The mechanism neither acted nor mattered. Say so only if the user asked about it.
-        if activity.is_none() && without.is_none() {
-            return if is_requested { self.assess_inactive(switch, &rerun?) } else { None };
-        }
-
-        // Idempotency keys catch a retry in nearly every outage, so that alone is not worth a line.
-        // It is if the run would be unsafe without them.
-        let is_routine = switch == IDEMPOTENCY && without != Some(Regression::Unsafe);
-        let has_mattered = without.is_some() && !is_routine;
-        (is_wanted || has_mattered).then_some(Defence::On { switch, activity, without })
+        let is_requested = false;
+        let rerun = self.rerun_without(switch);
+        let without = rerun.and_then(|rerun| rerun.worse_than(&self.run, switch, is_requested));
+        let is_worth_a_line = if is_full {
+            activity.is_some() || without.is_some()
+        } else if switch == IDEMPOTENCY {
+            // Idempotency keys catch a retry in nearly every outage, so that alone is not news.
+            without == Some(Regression::Unsafe)
+        } else {
+            without.is_some()
+        };
+        is_worth_a_line.then_some(Defence::On { switch, activity, without })
     }
 
-    /// Classifies a mechanism that is on, but left no record and prevented none of the harm that it
+    fn rerun_without(&self, switch: Switch) -> Option<Run> {
+        self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones)
+    }
+
+    /// Classifies a mechanism that is on, but never acted and prevented none of the harm that it
     /// is meant for. `without` is the rerun with it off. Returns `None` if the rerun is worse in
     /// some other way, since the mechanism is then neither idle nor ineffective.
     fn assess_inactive(&self, switch: Switch, without: &Run) -> Option<Defence> {
@@ -216,19 +239,34 @@ impl<'a> Search<'a> {
             return Some(Defence::Lacking(switch, activity, regression));
         }
 
-        // The defence would not clearly have helped. What remains is to say why the run was
-        // unharmed, so write no line if it did suffer: it is unsafe, has the error that the defence
-        // prevents, is worse than the rerun in more than latency, or has any harm while lacking a
-        // defence that is not about safety.
-        let harm = &self.run.harm;
-        let has_suffered = harm.is_unsafe()
-            || self.run.hidden_error(switch).is_some()
-            || harm.worse_than(&with.harm).any(|kind| kind != Harm::Slow)
-            || (!protects_safety(switch) && !harm.kinds().is_empty());
-        if has_suffered {
+        // The defence would not clearly have helped. The line would say why the run was unharmed,
+        // which is false if it was harmed.
+        if self.has_suffered(switch, &with) {
             return None;
         }
         Some(Defence::Off(switch, self.why_unharmed(switch, &with)))
+    }
+
+    /// Returns whether the run has any harm that the `missing` defence might be expected to
+    /// prevent. `with` is the rerun that has the defence.
+    fn has_suffered(&self, missing: Switch, with: &Run) -> bool {
+        let harm = &self.run.harm;
+        if harm.is_unsafe() {
+            return true;
+        }
+        // For example, a write was applied twice while idempotency keys were off.
+        if self.run.hidden_error(missing).is_some() {
+            return true;
+        }
+        // The rerun with the defence is better in more than latency.
+        if harm.worse_than(&with.harm).any(|kind| kind != Harm::Slow) {
+            return true;
+        }
+        // Failed or slow requests are no concern of a safety mechanism, such as fencing.
+        if protects_safety(missing) {
+            return false;
+        }
+        !harm.kinds().is_empty()
     }
 
     /// Searches for a run that does need the `missing` defence: first by turning off each other

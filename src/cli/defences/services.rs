@@ -132,9 +132,9 @@ pub(in crate::cli) struct Defence {
 /// The number of times that each guard acted at each site.
 type Tally = BTreeMap<Guard, BTreeMap<Site, u64>>;
 
-/// Lists the defences without which the run is worse. Also lists a defence that acted, if the
-/// command line sets it. `named` has the names of the command line's settings.
-pub(in crate::cli) fn find(session: &Session, named: &[&str]) -> Vec<Defence> {
+/// Lists the defences without which the run is worse. Also lists a defence that acted, if it is
+/// among the settings that `--set` has `overridden`.
+pub(in crate::cli) fn find(session: &Session, overridden: &[&str]) -> Vec<Defence> {
     let Some(graph) = session.scenario().service_graph() else { return Vec::new() };
     let mut tally = Tally::new();
     let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
@@ -146,7 +146,9 @@ pub(in crate::cli) fn find(session: &Session, named: &[&str]) -> Vec<Defence> {
     tally
         .into_iter()
         .filter_map(|(guard, sites)| Defence::measure(session, &graph, guard, sites))
-        .filter(|defence| defence.without.is_some() || defence.has_acted_as_named(named))
+        .filter(|defence| {
+            defence.without.is_some() || defence.has_acted_where_overridden(overridden)
+        })
         .collect()
 }
 
@@ -190,10 +192,10 @@ impl Defence {
         }
     }
 
-    /// Returns whether the guard acted at a site whose setting is among those `named`.
-    fn has_acted_as_named(&self, named: &[&str]) -> bool {
+    /// Returns whether the guard acted at a site whose setting is among those `overridden`.
+    fn has_acted_where_overridden(&self, overridden: &[&str]) -> bool {
         self.sites.iter().any(|(site, count)| {
-            *count > 0 && named.contains(&site.setting_name(self.guard).as_str())
+            *count > 0 && overridden.contains(&site.setting_name(self.guard).as_str())
         })
     }
 

@@ -153,21 +153,8 @@ impl Class<'_> {
 
         // The file has tokens, and could be either kind. Try it as a list.
         let expects_list = source != Source::InFolder || has_list_extension(path);
-        match read_list(&text, guessed_encoding, self.columns) {
-            Ok(mut list) if is_plausible_list(&list, expects_list) => {
-                // In case this is one student's file after all, append the name from its path to
-                // each entry. Only a named entry in an expected list does not need that.
-                for entry in
-                    list.entries.iter_mut().filter(|entry| !entry.is_named || !expects_list)
-                {
-                    entry.name = format!("{} ({})", entry.name, student.name);
-                }
-                Ok(Contents::List(list))
-            }
-            // Report an unusable list, unless the file can be one student's single token.
-            Err(why) if expects_list || tokens.len() > 1 => Err(why),
-            _ => Ok(Contents::Tokens(tokens)),
-        }
+        let list = read_list(&text, guessed_encoding, self.columns);
+        list_or_tokens(list, tokens, student, expects_list)
     }
 
     /// Leaves out what a student handed in beside a run, such as a screenshot: any file without a
@@ -222,6 +209,36 @@ fn read_text(path: &Path) -> Result<Decoded, String> {
 fn has_list_extension(path: &Path) -> bool {
     let extension = path.extension().unwrap_or_default();
     LIST_EXTENSIONS.iter().any(|known| extension.eq_ignore_ascii_case(known))
+}
+
+/// Decides whether a file is a list of students, or holds the `tokens` of the one `student` after
+/// whom it is named. `list` is the result of reading it as a list.
+fn list_or_tokens(
+    list: Result<SubmissionList, String>,
+    tokens: Vec<TokenOnLine>,
+    student: &Student,
+    expects_list: bool,
+) -> Result<Contents, String> {
+    let mut list = match list {
+        Ok(list) => list,
+        Err(why) => {
+            let may_be_one_submission = !expects_list && tokens.len() <= 1;
+            return if may_be_one_submission { Ok(Contents::Tokens(tokens)) } else { Err(why) };
+        }
+    };
+    if !is_plausible_list(&list, expects_list) {
+        return Ok(Contents::Tokens(tokens));
+    }
+
+    // The file may be one student's after all, so keep the name from its path. In `bob.txt`, the
+    // entry `Ada` becomes `Ada (bob)`.
+    for entry in &mut list.entries {
+        let is_name_reliable = expects_list && entry.is_named;
+        if !is_name_reliable {
+            entry.name = format!("{} ({})", entry.name, student.name);
+        }
+    }
+    Ok(Contents::List(list))
 }
 
 /// Returns whether a file that parses as a list really is one. A single name is not enough, because

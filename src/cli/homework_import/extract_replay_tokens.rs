@@ -200,10 +200,8 @@ impl<'a> Cursor<'a> {
             return None;
         }
 
-        // Append further pieces while they look like token data. A short last piece may not look
-        // like base64, so also accept one that gives a wrapped token exactly its declared length.
-        // Undo the first piece that is rejected.
-        let length = token::declared_length(&self.token);
+        // Append further pieces, and undo the first one that does not belong to the token.
+        let declared_length = token::declared_length(&self.token);
         let mut is_wrapped = false;
         loop {
             let accepted_span = start..self.offset;
@@ -211,12 +209,18 @@ impl<'a> Cursor<'a> {
             let piece_start = self.read_next_damaged_piece();
             let piece = &self.token[piece_start..];
 
-            let completes_token =
-                is_wrapped && !piece.is_empty() && Some(self.token.len()) == length;
-            let is_incomplete = length.is_none_or(|length| accepted_length < length);
-            let is_more_data = is_incomplete && looks_like_base64(piece);
-            let is_another_token = token::is_meant(piece);
-            if is_another_token || !(completes_token || is_more_data) {
+            let belongs_to_token = if piece.is_empty() || token::is_meant(piece) {
+                // Nothing follows, or another token begins.
+                false
+            } else if is_wrapped && Some(self.token.len()) == declared_length {
+                // A short last piece, such as `xQ`, may not look like base64. It is recognised by
+                // giving the token exactly its declared length.
+                true
+            } else {
+                let is_incomplete = declared_length.is_none_or(|length| accepted_length < length);
+                is_incomplete && looks_like_base64(piece)
+            };
+            if !belongs_to_token {
                 self.token.truncate(accepted_length);
                 let token = Token { text: self.token, is_intact: false };
                 return Some(TokenMatch { token, spans: vec![accepted_span] });
@@ -230,10 +234,10 @@ impl<'a> Cursor<'a> {
     fn read_next_damaged_piece(&mut self) -> usize {
         let gap_start = self.offset;
         self.skip_gap();
-        if self.offset == gap_start
+        let has_gap = self.offset > gap_start;
+        if !has_gap
             && let Some(stray) = self.peek()
-            && !is_token_char(stray)
-            && !CELL_ENDS.contains(stray)
+            && could_be_typo(stray)
         {
             self.token.push(stray);
             self.offset += stray.len_utf8();
@@ -327,6 +331,11 @@ impl<'a> Cursor<'a> {
     fn distance_to(&self, wanted: u8) -> Option<usize> {
         self.unread().bytes().take(GAP_BYTES_MAX).position(|byte| byte == wanted)
     }
+}
+
+/// Returns whether a character is foreign to tokens but could be a typo inside one, such as `!`.
+fn could_be_typo(c: char) -> bool {
+    !is_token_char(c) && !CELL_ENDS.contains(c)
 }
 
 /// Returns the offset of the word in a line that continues a token: one that has exactly the

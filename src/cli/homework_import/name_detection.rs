@@ -141,10 +141,11 @@ fn is_change_of_kind(left: u8, right: u8) -> bool {
 
 /// Returns whether a text could be a name in any spelling, including all lower case.
 pub(super) fn could_be_name(text: &str) -> bool {
+    let has_other_data = has_digit(text) || text.contains(['@', TOKEN_MARK]);
+    if has_other_data || spreadsheet_header_words::is_remark(text) {
+        return false;
+    }
     text.contains(char::is_alphabetic)
-        && !has_digit(text)
-        && !text.contains(['@', TOKEN_MARK])
-        && !spreadsheet_header_words::is_remark(text)
 }
 
 /// Returns whether a text is written like a name: a few words, capitalised at both ends.

@@ -133,13 +133,17 @@ impl Row {
     /// Returns whether the row's first replay token is in a different cell from the student's name.
     fn has_separate_token_cell(&self) -> bool {
         let Some(token) = self.tokens.first() else { return false };
-        // The name shares the token's cell if the text before the token looks like a name. In the
-        // first cell, any text before the token counts as one.
+        if self.cells.len() <= 1 {
+            return false;
+        }
         let before = text_before_token(&self.cells[token.cell]);
-        let shares_first_cell = token.cell == 0 && name_detection::has_content(before);
-        self.cells.len() > 1
-            && !shares_first_cell
-            && !name_detection::is_name(&name_detection::extract_name(before))
+        // In the first cell, any text before the token counts as a name.
+        if token.cell == 0 && name_detection::has_content(before) {
+            return false;
+        }
+        // In a later cell, `Ada Lovelace: TOKEN` has a name, but `my solution: TOKEN` has none.
+        let shares_cell_with_name = name_detection::is_name(&name_detection::extract_name(before));
+        !shares_cell_with_name
     }
 
     /// Returns whether the row's first replay token is the only content of its cell.

@@ -16,7 +16,9 @@ use super::columns::{self, ChosenColumn};
 use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::{Row, text_before_token};
 use super::student_columns::{StudentColumns, is_identifying};
-use super::{SubmissionList, decode_email_text, name_detection, spreadsheet_header_words};
+use super::{
+    Submission, SubmissionList, decode_email_text, name_detection, spreadsheet_header_words,
+};
 
 /// A table of submissions, with its detected header and column layout.
 struct Table<'a> {
@@ -134,17 +136,13 @@ impl<'a> Table<'a> {
             return Ok(());
         }
 
-        // A replay token alone on a line is the wrapped end of the previous row, so credit it to
-        // the student on that row.
-        let is_alone = row.cells.len() == 1 && name.is_empty() && id.is_empty();
-        if is_alone
-            && let [token] = &row.tokens[..]
-            && let Some(previous) = list.entries.last_mut()
-            && previous.line + 1 == row.line
-            && previous.token.is_none()
+        let is_anonymous = name.is_empty() && id.is_empty();
+        if is_anonymous
+            && let Some(token) = lone_token(row)
+            && let Some(previous) = entry_awaiting_token(list, row.line)
         {
             previous.line = row.line;
-            previous.token = Some(token.text.clone());
+            previous.token = Some(token.to_owned());
             return Ok(());
         }
 
@@ -217,11 +215,14 @@ impl<'a> Table<'a> {
     /// Returns whether the row at `index`, whose apparent name is `text`, is a title or a summary.
     fn is_title(&self, index: usize, text: &str) -> bool {
         let is_above = self.is_lone_value_above_submissions(index);
-        // A lone value of several words above the submissions is a title if an empty row follows
-        // it. This does not apply if the students' rows are also separated by empty rows.
+        // `Distributed Systems` could be a name, but not if an empty row sets it apart from a list
+        // whose own rows follow each other without a gap.
         let is_set_apart = is_above && self.has_gap_after(index) && self.are_submissions_adjacent();
-        (is_set_apart && text.contains(' '))
-            || name_detection::is_title(text, is_above, self.names_have_digits)
+        let has_several_words = text.contains(' ');
+        if is_set_apart && has_several_words {
+            return true;
+        }
+        name_detection::is_title(text, is_above, self.names_have_digits)
     }
 
     /// Returns whether a row is text around the table, such as an email's greeting or header.
@@ -256,6 +257,21 @@ impl<'a> Table<'a> {
         let [first, second, ..] = &self.rows[self.first_token_row..] else { return true };
         !is_spacer(second) && second.line == first.line + 1
     }
+}
+
+/// Returns the token of a row that has only one cell and one token.
+fn lone_token(row: &Row) -> Option<&str> {
+    match (&row.cells[..], &row.tokens[..]) {
+        ([_], [token]) => Some(&token.text),
+        _ => None,
+    }
+}
+
+/// Returns the entry from the line above `line`, if it has no token. A mail program may have
+/// wrapped that row, so that `Ada,` ends one line and her token is alone on the next.
+fn entry_awaiting_token(list: &mut SubmissionList, line: usize) -> Option<&mut Submission> {
+    let previous = list.entries.last_mut()?;
+    (previous.line + 1 == line && previous.token.is_none()).then_some(previous)
 }
 
 /// Returns whether a row consists of several empty cells.

@@ -68,11 +68,16 @@ fn is_list_of_students(token_lines: &[&Row], sender_name: &str) -> bool {
         .filter(|name| name_detection::could_be_name(name) && !name.contains(' '))
         .count();
 
-    // The email is a list if it has three or more token lines, two names, or a single
-    // capitalised name while its first token line does not name the sender.
-    let has_several_students = names.len() > 2 || capitalised_names > 1 || one_word_names > 1;
-    let names_another_student = capitalised_names == 1 && !sender_name.contains(&names[0]);
-    has_several_students || names_another_student
+    // A student is unlikely to send more than two tokens of their own.
+    if token_lines.len() > 2 {
+        return true;
+    }
+    // Two lines have names, such as `Ada Lovelace` and `Alan Turing`, or `ada` and `alan`.
+    if capitalised_names > 1 || one_word_names > 1 {
+        return true;
+    }
+    // One line has a name, and the first line does not name the sender.
+    capitalised_names == 1 && !sender_name.contains(&names[0])
 }
 
 /// Reads lines that are not an email, and pairs each lone token with a name on an adjacent line.
@@ -129,9 +134,10 @@ impl Section {
     /// Returns whether a line names a student, but has no token.
     fn is_lone_name(&self, line: &Row) -> bool {
         let is_above = line.line < self.first_token_line;
-        line.tokens.is_empty()
-            && !is_other_text(line)
-            && !name_detection::is_title(&student_name(line), is_above, self.names_have_digits)
+        if !line.tokens.is_empty() || is_other_text(line) {
+            return false;
+        }
+        !name_detection::is_title(&student_name(line), is_above, self.names_have_digits)
     }
 
     /// Returns whether a line is a column heading above the tokens, or a header field of an email.
@@ -146,11 +152,15 @@ impl Section {
     fn starts_with_title(&self, lines: &[&Row]) -> bool {
         let [first, second, third, ..] = lines else { return false };
         let is_set_apart = second.line > first.line + 1 && third.line == second.line + 1;
-        is_set_apart
-            && self.is_lone_name(first)
-            && first.cells[0].contains(' ')
-            && student_id(first).is_empty()
-            && !is_lone_token(second)
+        if !is_set_apart || !self.is_lone_name(first) {
+            return false;
+        }
+        // The line is a student's if it has an email address, or if the next token needs a name.
+        if !student_id(first).is_empty() || is_lone_token(second) {
+            return false;
+        }
+        // A title has several words, such as `Distributed Systems`.
+        first.cells[0].contains(' ')
     }
 }
 

@@ -1,11 +1,8 @@
 //! The text report of an audit: its setup, and the table of faults.
 //!
-//! Each *row* is the result of one fault. A *group* is the requests of one type or from one traffic
-//! source, and a request is *lost* if it failed.
-//!
-//! A response is *partial* if it lacks an optional dependency. An *objective* is one limit of the
-//! SLO. It is *not judged* if a run has too few requests, or stopped at the limit on events. The
-//! *baseline* is the run without a fault. The table looks like this:
+//! Each row is the result of one fault. It shows the share of requests that failed (`lost`), the
+//! share of responses that lacked an optional dependency (`partial`), and the most important limit
+//! of the SLO that was missed:
 //!
 //! ```text
 //! #  service  fault           lost  partial     p99  SLO
@@ -123,7 +120,8 @@ fn describe_schedule(audit: &Audit) -> String {
     text
 }
 
-/// Lists the objectives. Groups that have the same ones share a line.
+/// Lists the objectives, which are the limits of the SLO. A *group* is the requests of one type or
+/// from one traffic source, and groups with the same objectives share a line.
 fn describe_slo(audit: &Audit) -> String {
     let mut groups_by_objectives: Vec<(&Objectives, Vec<&str>)> = Vec::new();
     for (group, objectives) in audit.scenario.slo.iter() {
@@ -162,7 +160,7 @@ fn describe_limits(objectives: &Objectives) -> String {
     limits.join(", ")
 }
 
-/// Says whether the run without a fault meets the SLO.
+/// Says whether the baseline, which is the run without a fault, meets the SLO.
 fn describe_baseline(audit: &Audit) -> String {
     if !audit.baseline_misses.is_empty() {
         let missed = audit.baseline_misses.iter().map(describe_objective).join("; ");
