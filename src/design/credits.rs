@@ -22,11 +22,11 @@ pub(crate) const FIRST_VALUE: usize = 0;
 pub(crate) struct Credit {
     pub option: usize,
     /// The attacks that defeat the design if this option has its first value instead.
-    pub stops: Vec<usize>,
+    pub stopped_attacks: Vec<usize>,
     /// The cheapest other value with which the design survives too, if it costs less.
-    pub cheaper: Option<usize>,
+    pub cheaper_value: Option<usize>,
     /// The most expensive of the cheaper values that fail, other than the first value.
-    pub nearest: Option<FailingValue>,
+    pub costliest_failing: Option<FailingValue>,
 }
 
 /// A value of an option, and the attack that defeats the design with it. Both are indices.
@@ -61,7 +61,12 @@ impl Credits {
         let changed_options =
             (0..brief.options.len()).filter(|&option| design.0[option] != FIRST_VALUE);
         for (credit_index, option) in changed_options.enumerate() {
-            credits.push(Credit { option, stops: Vec::new(), cheaper: None, nearest: None });
+            credits.push(Credit {
+                option,
+                stopped_attacks: Vec::new(),
+                cheaper_value: None,
+                costliest_failing: None,
+            });
 
             // Run every attack without the option, to list all that it stops. For the cheaper
             // values, the first defeat is enough.
@@ -104,14 +109,14 @@ impl Credits {
         let saves_cost = evaluation.cost() < evaluation.brief.cost(&self.design);
         match evaluation.worst_defeat() {
             Some(_) if value == FIRST_VALUE => {
-                credit.stops =
+                credit.stopped_attacks =
                     evaluation.results.iter().positions(|result| result.defeat.is_some()).collect();
             }
             // Values are tested cheapest first, so the last failure to be stored is the costliest.
-            Some((attack, _)) => credit.nearest = Some(FailingValue { value, attack }),
+            Some((attack, _)) => credit.costliest_failing = Some(FailingValue { value, attack }),
             // This value survives and costs less, so the option's remaining tests are not needed.
             None if saves_cost => {
-                credit.cheaper = Some(value);
+                credit.cheaper_value = Some(value);
                 self.pending.retain(|other| other.credit_index != test.credit_index);
             }
             // The design survives without the option, but that saves nothing.

@@ -193,15 +193,17 @@ impl Evaluation {
         let must_be_safe = !attack.allows_stale_reads && is_tested(SAFETY);
 
         // A violation of safety ends the run at once. The other checks wait for the end of the run.
-        let defeat = match run.advance(end, must_be_safe) {
-            Some(violation) => {
-                Some(Defeat { seed, at: violation.at, breach: Breach::Unsafe(violation) })
-            }
-            None if run.now < end => return,
-            None => run
-                .unmet_expectation(scenario, &is_tested)
-                .or_else(|| run.missed_slo(scenario, &is_tested)),
-        };
+        if let Some(violation) = run.advance(end, must_be_safe) {
+            let defeat = Defeat { seed, at: violation.at, breach: Breach::Unsafe(violation) };
+            self.finish_run(index, Some(defeat));
+            return;
+        }
+        if run.now < end {
+            return;
+        }
+        let defeat = run
+            .unmet_expectation(scenario, &is_tested)
+            .or_else(|| run.missed_slo(scenario, &is_tested));
         self.finish_run(index, defeat);
     }
 

@@ -1,5 +1,8 @@
-//! Explains why an attack defeated a learner's design: which choices allowed it, and by what
-//! mechanism.
+//! Explains why an attack (a set of faults) defeated a learner's design: which choices allowed it,
+//! and by what mechanism.
+//!
+//! A design chooses one value for each option of the challenge, which its `Brief` describes. For
+//! each bad value, the brief lists the symptoms that a run would show, such as a slow failover.
 //!
 //! The work is done in short steps, and has four stages:
 //!
@@ -11,10 +14,6 @@
 //!    values one at a time, as long as the design still meets the requirement.
 //!
 //! A value is blamed only if it is a suspect and must change.
-//!
-//! The *brief* describes the challenge. A design chooses one *value* for each of its options, and
-//! an *attack* is a set of faults. The brief lists the *symptoms* that a run shows if a value
-//! causes its defeat, such as a slow failover.
 
 use itertools::Itertools;
 
@@ -133,18 +132,20 @@ impl Postmortem {
                     self.stage = self.begin_restoring(0);
                 }
             }
-            Stage::Restoring { test, .. } if !test.is_complete() => test.step(),
-            // The learner's value brings the defeat back, so it must change. Try the next option.
-            Stage::Restoring { candidate, test } if test.worst_defeat().is_some() => {
-                let next_candidate = *candidate + 1;
-                self.stage = self.begin_restoring(next_candidate);
-            }
-            Stage::Restoring { test, .. } => {
-                // The learner's value is harmless, so keep it.
-                self.repaired = test.design.clone();
-                // Start again, because an earlier change may have been needed only together with
-                // this one.
-                self.stage = self.begin_restoring(0);
+            Stage::Restoring { candidate, test } => {
+                if !test.is_complete() {
+                    test.step();
+                } else if test.worst_defeat().is_some() {
+                    // The learner's value brings the defeat back, so it must change. Try the next
+                    // option.
+                    let next_candidate = *candidate + 1;
+                    self.stage = self.begin_restoring(next_candidate);
+                } else {
+                    // The learner's value is harmless, so keep it. Start again, because an earlier
+                    // change may have been needed only together with this one.
+                    self.repaired = test.design.clone();
+                    self.stage = self.begin_restoring(0);
+                }
             }
             Stage::Done => {}
         }

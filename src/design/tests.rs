@@ -75,11 +75,22 @@ fn removing_a_choice_shows_what_it_stopped() {
     let generous = design(brief, &["replicas=4".into(), "retries=on".into()]);
     let attempt = Attempt::new(brief, generous).finished();
     let replicas = |name: &str| brief.options[0].values.iter().position(|it| it.name == name);
-    let (cheaper, nearest) =
+    let (cheaper_value, costliest_failing) =
         (replicas("3"), replicas("2").map(|value| FailingValue { value, attack: 0 }));
     let credits = &attempt.credits().expect("it survives").found;
-    assert_eq!(credits[0], Credit { option: 0, stops: vec![0], cheaper, nearest });
-    assert_eq!(credits[1], Credit { option: 1, stops: vec![0], cheaper: None, nearest: None });
+    assert_eq!(
+        credits[0],
+        Credit { option: 0, stopped_attacks: vec![0], cheaper_value, costliest_failing }
+    );
+    assert_eq!(
+        credits[1],
+        Credit {
+            option: 1,
+            stopped_attacks: vec![0],
+            cheaper_value: None,
+            costliest_failing: None
+        }
+    );
 }
 
 #[test]

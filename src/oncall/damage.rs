@@ -2,7 +2,7 @@
 //! quorum, or the outage of a whole service.
 //!
 //! The *store* is a Raft cluster. The *services* are `web`, `api` and `db`, with two instances
-//! each. A node is *spare* if enough of its peers work for the system to do without it.
+//! each.
 
 use itertools::Itertools;
 
@@ -63,41 +63,80 @@ pub(super) fn of(situation: &Situation, plan: &Plan, ledger: &Ledger) -> Vec<Dam
 
 /// Returns the damage that the last action of `plan` did by stopping a node.
 fn of_last_action(situation: &Situation, plan: &[TimedAction], ledger: &Ledger) -> Option<Damage> {
-    let (&TimedAction { at: now, action }, earlier) = plan.split_last()?;
+    let (&TimedAction { at, action }, earlier) = plan.split_last()?;
     let (Action::Restart(node) | Action::Remove(node) | Action::Replace(node)) = action else {
         return None;
     };
-    let system = situation.system;
-    let was_working = is_working(situation, earlier, node, now);
-    let was_spare = is_spare(situation, earlier, node, now);
+    let stop = NodeStop { situation, earlier, action, node, at };
+    match situation.system {
+        System::Services => stop.damage_to_service(),
+        System::Store => stop.damage_to_store(ledger),
+    }
+}
 
-    if system == System::Services {
-        // The instance was needed if its peer was down. It was also needed if its peer was faulty
-        // and the action was more than a restart, as a faulty peer can carry the load only briefly.
-        let are_peers_faulty =
-            system.peers(node).into_iter().all(|peer| is_faulty(situation, earlier, peer, now));
-        let was_needed = !was_spare || (are_peers_faulty && action != Action::Restart(node));
+/// An action that stops a node, and the actions before it.
+struct NodeStop<'a> {
+    situation: &'a Situation,
+    earlier: &'a [TimedAction],
+    action: Action,
+    node: Node,
+    at: Instant,
+}
+
+impl NodeStop<'_> {
+    fn damage_to_service(&self) -> Option<Damage> {
         // Stopping a faulty instance may be the lesser harm, so it does not count as damage. The
         // rerun's number of bad requests judges that choice.
-        let was_healthy = was_working && !is_faulty(situation, earlier, node, now);
-        return (was_needed && was_healthy).then_some(Damage::LostService(node));
+        let was_healthy = self.was_working(self.node) && !self.was_faulty(self.node);
+        if !was_healthy {
+            return None;
+        }
+        if !self.was_spare() {
+            return Some(Damage::LostService(self.node));
+        }
+
+        // The peer is running. If it is faulty, it can carry the load only as long as a restart
+        // takes.
+        let peers = self.situation.system.peers(self.node);
+        let are_peers_faulty = peers.into_iter().all(|peer| self.was_faulty(peer));
+        let is_brief = self.action == Action::Restart(self.node);
+        (are_peers_faulty && !is_brief).then_some(Damage::LostService(self.node))
     }
 
-    if was_spare {
-        return None;
+    fn damage_to_store(&self, ledger: &Ledger) -> Option<Damage> {
+        if self.was_spare() {
+            return None;
+        }
+
+        // Blame the action for a lost quorum only if the node was one of exactly a quorum of
+        // working nodes, such as 3 of 5, and the rerun shows that commits stopped.
+        let system = self.situation.system;
+        let working_count = system.nodes().filter(|node| self.was_working(*node)).count();
+        let had_bare_quorum = working_count == system.peers_needed();
+        if self.was_working(self.node)
+            && had_bare_quorum
+            && let Some(stall) = ledger.stall_from(self.at)
+        {
+            return Some(Damage::LostQuorum(self.node, stall));
+        }
+
+        // Otherwise the only damage is the risk of erasing a disk while the peers have no quorum.
+        let erases_disk = self.action == Action::Replace(self.node);
+        erases_disk.then_some(Damage::RiskedData(self.node))
     }
-    // The store could not spare the node. Blame the action for a lost quorum only if the node was
-    // one of exactly a quorum of working nodes, and the rerun shows that commits stopped.
-    let working_nodes = system.nodes().filter(|other| is_working(situation, earlier, *other, now));
-    let had_bare_quorum = working_nodes.count() == system.peers_needed();
-    if was_working
-        && had_bare_quorum
-        && let Some(stall) = ledger.stall_from(now)
-    {
-        return Some(Damage::LostQuorum(node, stall));
+
+    /// Returns whether enough peers were working for the system to do without the node.
+    fn was_spare(&self) -> bool {
+        is_spare(self.situation, self.earlier, self.node, self.at)
     }
-    // Otherwise the only damage is the risk of erasing a disk while the peers have no quorum.
-    (action == Action::Replace(node)).then_some(Damage::RiskedData(node))
+
+    fn was_working(&self, node: Node) -> bool {
+        is_working(self.situation, self.earlier, node, self.at)
+    }
+
+    fn was_faulty(&self, node: Node) -> bool {
+        is_faulty(self.situation, self.earlier, node, self.at)
+    }
 }
 
 /// Returns whether `node` alone has a fault that `plan` has not cured by `now`.

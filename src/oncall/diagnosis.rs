@@ -9,8 +9,8 @@
 
 use super::evidence::{Clue, FAST_MAX, Prober, SLOW_FSYNC};
 use super::observe::alerts::LAG_MIN;
-use super::observe::probe::{MESSAGES, PeerPings, Probe};
-use super::observe::telemetry::{Logged, NodeMetrics, Source, Telemetry, WINDOW, before};
+use super::observe::probe::{MESSAGES, PeerPings, Pings, Probe};
+use super::observe::telemetry::{Logged, NodeMetrics, Source, Tally, Telemetry, WINDOW, before};
 use super::system::{LARGE_ZONES, USUAL_RATE};
 use super::{Class, Node};
 use crate::sim::Instant;
@@ -171,19 +171,7 @@ impl Procedure<'_> {
         self.note_probe(lead, Probe::Ping(node));
         let pings = self.prober.ping(node);
         let checks = self.telemetry.node(node).checks;
-        let (class, clue) = match pings.median {
-            None => (Class::CrashStop, Clue::Silent { node }),
-            _ if pings.answered.missed() >= LOSSES_MIN => {
-                (Class::Omission, Clue::LosesPings { node, pings })
-            }
-            Some(median) if median > FAST_MAX => (Class::Timing, Clue::SlowPings { node, pings }),
-            // The pings are fine although many health checks fail, so only the monitor has a
-            // problem.
-            _ if checks.missed() >= 2 * MISSES_MIN => {
-                (Class::FalseAlarm, Clue::FailsOnlyChecks { node, checks, pings })
-            }
-            _ => return false,
-        };
+        let Some((class, clue)) = diagnose_pings(node, pings, checks) else { return false };
         self.conclude(class, vec![node], clue);
         true
     }
@@ -305,6 +293,26 @@ impl Procedure<'_> {
     fn conclude(&mut self, class: Class, nodes: Vec<Node>, clue: Clue) {
         self.solution.findings.push(Finding { class, nodes, clue });
     }
+}
+
+/// Returns the class that the operator's `pings` of a node and the monitor's health `checks` show,
+/// with the clue that decides it. Returns `None` if the node looks healthy.
+fn diagnose_pings(node: Node, pings: Pings, checks: Tally) -> Option<(Class, Clue)> {
+    // Pings have no median latency if none was answered.
+    let Some(median) = pings.median else {
+        return Some((Class::CrashStop, Clue::Silent { node }));
+    };
+    if pings.answered.missed() >= LOSSES_MIN {
+        return Some((Class::Omission, Clue::LosesPings { node, pings }));
+    }
+    if median > FAST_MAX {
+        return Some((Class::Timing, Clue::SlowPings { node, pings }));
+    }
+    // The pings are fine although many health checks fail, so only the monitor has a problem.
+    if checks.missed() >= 2 * MISSES_MIN {
+        return Some((Class::FalseAlarm, Clue::FailsOnlyChecks { node, checks, pings }));
+    }
+    None
 }
 
 /// Returns whether a fifth of the calls to a node fail, or none fails but they are slow.

@@ -257,8 +257,16 @@ impl Examination {
 
     /// Rules out a correlated failure if the finding blames one node for a fault of its own.
     fn rule_out_correlated(&self, finding: &Finding) -> Option<Exclusion> {
-        let single_node_classes = Class::CrashStop..=Class::Byzantine;
-        if finding.nodes.len() != 1 || !single_node_classes.contains(&finding.class) {
+        let is_fault_of_node = matches!(
+            finding.class,
+            Class::CrashStop
+                | Class::CrashRecovery
+                | Class::Omission
+                | Class::Timing
+                | Class::Gray
+                | Class::Byzantine
+        );
+        if finding.nodes.len() != 1 || !is_fault_of_node {
             return None;
         }
         Some(Exclusion { clue: Clue::Alone { node: self.node }, classes: vec![Class::Correlated] })

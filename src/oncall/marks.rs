@@ -22,6 +22,20 @@ pub(crate) enum Mark {
     Right,
 }
 
+impl Mark {
+    /// Returns the mark's worth when two diagnoses are paired with two faults. The steps grow, so a
+    /// right diagnosis and a wrong one beat two that each miss the cause.
+    const fn points(self) -> u32 {
+        match self {
+            Mark::Wrong => 0,
+            Mark::WrongNode => 1,
+            Mark::MissedCause => 4,
+            Mark::TooBroad => 9,
+            Mark::Right => 16,
+        }
+    }
+}
+
 /// Why a class fits or does not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
@@ -75,10 +89,9 @@ pub(super) fn mark_all(case: &Case, submissions: &[Submission]) -> Vec<Marked> {
     if score(case, &swapped) > score(case, &in_order) { swapped } else { in_order }
 }
 
-/// Scores one pairing. A mark is worth the square of its rank, from 0 to 16, so a right diagnosis
-/// and a wrong one beat two that each miss the cause.
+/// Scores one pairing of diagnoses with faults.
 fn score(case: &Case, marks: &[Marked]) -> Score {
-    let points = marks.iter().map(|marked| (marked.mark as u32).pow(2)).sum();
+    let points = marks.iter().map(|marked| marked.mark.points()).sum();
     let right_nodes = marks
         .iter()
         .zip(&case.answers)
@@ -94,17 +107,14 @@ fn mark(case: &Case, fault: usize, submission: &Submission) -> Marked {
     let possible_twins: Vec<Kind> =
         submission.twins.iter().filter(|twin| twin.fault == fault).map(|twin| twin.kind).collect();
 
-    let mut reason = reason_for_class(answer, given.class, &possible_twins);
-    let is_right_class = matches!(reason, Reason::Definition | Reason::Twin(_));
+    let class_reason = reason_for_class(answer, given.class, &possible_twins);
+    let is_right_class = matches!(class_reason, Reason::Definition | Reason::Twin(_));
     let is_right_node = !given.class.has_node() || answer.nodes.contains(&given.node);
-    let mark = match (is_right_class, is_right_node) {
-        (true, true) => Mark::Right,
-        (true, false) => Mark::WrongNode,
-        (false, true) => mark_wrong_class(answer, given.class),
-        (false, false) => {
-            reason = reason_for_wrong_node(case, given.node);
-            Mark::Wrong
-        }
+    let (mark, reason) = match (is_right_class, is_right_node) {
+        (true, true) => (Mark::Right, class_reason),
+        (true, false) => (Mark::WrongNode, class_reason),
+        (false, true) => (mark_wrong_class(answer, given.class), class_reason),
+        (false, false) => (Mark::Wrong, reason_for_wrong_node(case, given.node)),
     };
 
     // Drop the classes of twins that the learner's actions had already ruled out.

@@ -20,6 +20,7 @@ pub(crate) mod follow_up;
 pub(crate) mod guide;
 pub(crate) mod history;
 pub(crate) mod investigation;
+pub(crate) mod look_ahead;
 pub(crate) mod marks;
 pub(crate) mod mitigation;
 pub(crate) mod observe;

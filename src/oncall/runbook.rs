@@ -87,22 +87,33 @@ fn actions_for(situation: &Situation, fault: &Fault, strategy: Strategy) -> Vec<
         actions.push(Action::RollBack);
     }
 
-    // The other actions repair a single node.
-    let [node] = fault.nodes[..] else { return actions };
-    if !fault.needs_repair() {
-        return actions;
+    if let [node] = fault.nodes[..]
+        && fault.needs_repair()
+    {
+        let is_removed = stops_harm && does_removal_help(situation, fault, node);
+        actions.extend(node_repairs(fault, node, is_removed));
     }
-    let is_removed = stops_harm && does_removal_help(situation, fault, node);
+    actions
+}
+
+/// Lists the actions that repair a fault of `node` alone. `is_removed` tells whether to take the
+/// node out first.
+fn node_repairs(fault: &Fault, node: Node, is_removed: bool) -> Vec<Action> {
+    // A node that answers nothing may have a hung process or a dead machine. So it gets a restart,
+    // and then a replacement as a fallback.
+    let may_be_process = fault.is_silent() || fault.location == Location::Process;
+    let may_be_machine = fault.is_silent() || fault.location == Location::Machine;
+    // A node that forged values needs new data, wherever the fault is.
+    let has_bad_data = fault.kind == Kind::ForgesValues;
+
+    let mut actions = Vec::new();
     if is_removed {
         actions.push(Action::Remove(node));
     }
-    // A node that answers nothing may have a hung process or a dead machine. So it gets a restart,
-    // and then a replacement as a fallback. A node that forged values needs new data in any case.
-    if fault.is_silent() || fault.location == Location::Process {
+    if may_be_process {
         actions.push(Action::Restart(node));
     }
-    if fault.is_silent() || fault.location == Location::Machine || fault.kind == Kind::ForgesValues
-    {
+    if may_be_machine || has_bad_data {
         actions.push(Action::Replace(node));
     } else if is_removed {
         actions.push(Action::Return(node));
@@ -131,8 +142,9 @@ fn needs_repair(situation: &Situation, node: Node) -> bool {
     situation.faults.iter().any(|fault| fault.needs_repair() && fault.nodes.contains(&node))
 }
 
-/// Gives each step the first time from `start` on at which its condition holds. A condition may
-/// never hold, because `steps` leaves another fault unrepaired. Such a step does not wait.
+/// Gives each step the first time from `start` on at which its condition holds. If the condition
+/// never holds, the step does not wait. For example, a replacement would wait for ever for a quorum
+/// if `steps` leaves another fault unrepaired.
 pub(super) fn plan(situation: &Situation, steps: &[Step], start: Instant) -> Plan {
     let mut plan = Plan::new();
     let mut now = start;

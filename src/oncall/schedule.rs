@@ -161,15 +161,21 @@ fn faults_ended_by(situation: &Situation, earlier: &[TimedAction], action: Actio
             ids.extend(situation.fault_ids(index));
         }
     }
-    if let Some(node) = action.node()
-        && let Some(latest) = earlier.iter().rposition(|other| other.action.node() == Some(node))
-        && let Action::Remove(_) = earlier[latest].action
-    {
-        // The node was last taken out. That removal injected the first fault after the actions
-        // before it.
-        ids.push(next_fault_id(situation, &earlier[..latest]));
+    if let Some(node) = action.node() {
+        ids.extend(removal_fault(situation, earlier, node));
     }
     ids
+}
+
+/// Returns the id of the fault that keeps `node` out of service, if the last action of `plan` on
+/// that node took it out.
+fn removal_fault(situation: &Situation, plan: &[TimedAction], node: Node) -> Option<FaultId> {
+    let latest = plan.iter().rposition(|timed| timed.action.node() == Some(node))?;
+    if plan[latest].action != Action::Remove(node) {
+        return None;
+    }
+    // Ids are consecutive, so the removal's fault has the next id after the actions before it.
+    Some(next_fault_id(situation, &plan[..latest]))
 }
 
 /// Returns the faults that carry out the last action of a plan.

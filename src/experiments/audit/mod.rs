@@ -5,16 +5,7 @@
 //! and [`Audit::find_fixes`] searches for changes. The results do not depend on the number of
 //! threads.
 //!
-//! A *group* is a set of requests with its own service level: all requests, those of one type, or
-//! those from one traffic source. A fault *spreads* if it makes a group fail that does not need the
-//! faulty service.
-//!
-//! Each fault gives one `FaultResult`, a *row* of the report. A row that misses the SLO can get up
-//! to three fixes:
-//!
-//! - The main fix meets the whole SLO. It is *technical* unless it makes a dependency optional.
-//! - The replica fix adds a second instance to a service that has only one.
-//! - The *containment* protects only the groups to which the fault spreads.
+//! Each fault gives one [`FaultResult`], which is a row of the report.
 //!
 //! The cost of an audit is counted in simulator events, and all limits on it are in that unit.
 
@@ -104,6 +95,10 @@ pub(crate) struct Audit {
 }
 
 /// The audit's result for one fault: its effect on service levels, and any fix found.
+///
+/// Service levels are measured for each *group* of requests: all of them, those of one type, and
+/// those from one traffic source. If the SLO is missed, there can be up to three fixes: the main
+/// one in `search`, a `replica_fix` and a `containment`.
 #[derive(Debug)]
 pub(crate) struct FaultResult {
     pub fault: Fault,
@@ -114,14 +109,16 @@ pub(crate) struct FaultResult {
     pub missed_objectives: Vec<ObjectiveResult>,
     /// The objectives for which there were too few requests to evaluate them.
     pub unjudged_objectives: Vec<ObjectiveResult>,
-    /// The groups of requests that fail although they do not need the faulty service.
+    /// The groups to which the fault *spreads*: those that fail although they do not need the
+    /// faulty service.
     pub spreads_to: Vec<String>,
     /// The optional dependencies that should have contained the fault but did not: requests failed
     /// anyway.
     pub failed_optional: BTreeSet<Edge>,
     /// Whether the run reached the limit on events before its end.
     pub is_cut_short: bool,
-    /// The result of the search for a fix, or `None` if there was no search.
+    /// The result of the search for a fix that meets the whole SLO, or `None` if there was no
+    /// search.
     pub search: Option<SearchResult>,
     /// A second fix, which adds a replica so that the service tolerates losing one instance. It is
     /// searched for only if the fault hangs a single-instance service.

@@ -131,14 +131,23 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     }
 }
 
-/// Ranks a property's verdict by severity. The property with the lowest rank is reported.
-fn rank(verdict: &Verdict) -> u8 {
+/// How severe a property's verdict is, most severe first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    BrokenGuarantee,
+    Stall,
+    /// A violation of a property in `NEVER_GUARANTEED`. It ranks below a stall, because failed or
+    /// late requests are often just the stall's symptom.
+    Symptom,
+    Held,
+}
+
+fn rank(verdict: &Verdict) -> Rank {
     match verdict.state {
-        State::Violated if !NEVER_GUARANTEED.contains(&verdict.property) => 0,
-        State::Stalled => 1,
-        // Failed or late requests come after a stall, because they are often just its symptom.
-        State::Violated => 2,
-        State::Held => 3,
+        State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => Rank::Symptom,
+        State::Violated => Rank::BrokenGuarantee,
+        State::Stalled => Rank::Stall,
+        State::Held => Rank::Held,
     }
 }
 

@@ -201,19 +201,21 @@ impl Comparison {
             return Effect::Worsens;
         }
 
-        let mut harm_with = main.with;
-        let mut harm_without = main.without;
-        if main.metric != Metric::UnsafeRuns {
-            // Unless safety is at stake, also count the failed and slow requests that remain with
-            // the mechanism. One that only turns failures into slow requests is then rated as
-            // reducing the harm (`Helps`), not removing it (`Contains`). The harm without the
-            // mechanism is the larger of the main metric and the total of such requests.
-            let [.., failed, slow] = &self.differences;
-            harm_with += failed.with + slow.with;
-            harm_without = harm_without.max(failed.without + slow.without);
+        if self.removes_three_quarters(main) { Effect::Contains } else { Effect::Helps }
+    }
+
+    /// Returns whether the mechanism removes at least three quarters of the harm. `main` is the
+    /// most serious metric that it improves.
+    fn removes_three_quarters(&self, main: &Difference) -> bool {
+        if main.metric == Metric::UnsafeRuns {
+            return main.with * 4 <= main.without;
         }
-        let removes_three_quarters = harm_with * 4 <= harm_without;
-        if removes_three_quarters { Effect::Contains } else { Effect::Helps }
+        // Also count the failed and slow requests. Otherwise a mechanism that only turns 100 failed
+        // requests into 100 slow ones would seem to remove all harm.
+        let [.., failed, slow] = &self.differences;
+        let harm_with = main.with + failed.with + slow.with;
+        let harm_without = main.without.max(failed.without + slow.without);
+        harm_with * 4 <= harm_without
     }
 }
 

@@ -23,6 +23,14 @@ const DEPLOY_STREAM: u64 = 20_000;
 /// The number of attempts in a row that draw the same kind of main fault.
 const ATTEMPTS_PER_KIND: u64 = 8;
 
+// The ranges from which times are drawn, in monitoring ticks of half a second.
+/// The last healthy tick is 12 to 14 s into the run, and the faults begin before the next one.
+const LAST_HEALTHY_TICKS: RangeInclusive<u64> = 24..=28;
+/// A deploy comes between this tick and the last healthy one.
+const FIRST_DEPLOY_TICK: u64 = 16;
+const DECOY_RESTART_TICKS: RangeInclusive<u64> = 7..=12;
+const DECOY_SPIKE_TICKS: RangeInclusive<u64> = 7..=14;
+
 const BOTH: &[System] = &[System::Store, System::Services];
 const STORE: &[System] = &[System::Store];
 const SERVICES: &[System] = &[System::Services];
@@ -119,8 +127,7 @@ pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Situation {
         faults.push(second_fault);
     }
 
-    // The last healthy tick is 12 to 14 s into the run, and the faults begin before the next one.
-    let last_healthy_tick = random.tick(24..=28);
+    let last_healthy_tick = random.tick(LAST_HEALTHY_TICKS);
     let seed = random.number(1..=1_000_000);
     let onset = last_healthy_tick + Span::millis(random.number(100..=400));
 
@@ -128,7 +135,7 @@ pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Situation {
     // gives nothing away: a bug may wait for its trigger, and an innocent deploy may come just
     // before a fault.
     let mut deploy_random = Random(number.hash(DEPLOY_STREAM + attempt as u64));
-    let deployed_at = deploy_random.tick(16..=last_healthy_tick.0 / TICK.0);
+    let deployed_at = deploy_random.tick(FIRST_DEPLOY_TICK..=last_healthy_tick.0 / TICK.0);
     let is_bad_release = faults[0].location == Location::Release;
     let deploy = is_bad_release.then(|| Deploy::new(deployed_at, faults[0].nodes.clone()));
 
@@ -218,13 +225,13 @@ fn add_decoys(
 
     // Restart between two ticks. A replica that was sampled at the very instant of its start would
     // seem to lag.
-    let restarted_at = random.tick(7..=12) + Span::millis(100);
+    let restarted_at = random.tick(DECOY_RESTART_TICKS) + Span::millis(100);
     if omitted != Decoy::Restart {
         situation.restart = Some(DecoyRestart { at: restarted_at, node: random.pick(spare_nodes) });
     }
 
     if omitted != Decoy::Spike {
-        situation.spike = Some(random.tick(7..=14));
+        situation.spike = Some(random.tick(DECOY_SPIKE_TICKS));
     }
 }
 

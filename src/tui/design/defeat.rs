@@ -1,13 +1,9 @@
-//! Describes the run in which an attack defeated the learner's design, as plain data for the
-//! screen.
+//! Describes the run in which an attack (a set of faults) defeated the learner's design, as plain
+//! data for the screen.
 //!
-//! The description is a chain from fault to error to failure. It starts from the lab's explanation
-//! of the run, and prefers the figures that were measured for the *losses*: the learner's choices
-//! that allowed the defeat.
-//!
-//! An *attack* is a set of faults, and the *brief* states the requirements. A `Breach` is the
-//! requirement that the run broke, and the `Postmortem` holds the run, its explanation and the
-//! losses.
+//! The description is a chain from fault to error to failure. Each stage starts from the lab's
+//! explanation of the run. A sentence about the learner's own choices replaces that if there is
+//! one, such as "The faults leave 1 of 2 nodes, and the protocol needs 2."
 
 use itertools::Itertools;
 
@@ -62,62 +58,72 @@ pub(crate) struct NodeLabel {
 }
 
 impl Defeat {
-    /// Takes the chain from the lab's explanation, and then fills in or replaces each of its
-    /// stages.
+    /// `breach` is the requirement that the run broke.
     pub(super) fn of(postmortem: &Postmortem, attack: &Attack, breach: &Breach) -> Defeat {
-        let mut faults = explanation_lines(postmortem, Stage::Fault);
-        let mut errors = explanation_lines(postmortem, Stage::Error);
-        let mut failures = explanation_lines(postmortem, Stage::Failure);
-
-        if faults.is_empty() {
-            faults.push(default_fault(postmortem, attack));
-        }
-
-        // Make the failure stage state the broken requirement.
-        match breach {
-            Breach::Slo(result) => failures = vec![english::sentence(&describe_missed_slo(result))],
-            // The brief forbids an error that caused no failure. Leave the error in its stage, as
-            // the lab does, and name the broken requirement as the failure.
-            Breach::Unexpected(property) if failures.is_empty() => {
-                let name = display_names::error_name(property);
-                failures.push(format!("The brief rules out this error: {name}."));
-            }
-            // The explanation ends in an error, so show that last error as the failure.
-            Breach::Unsafe(_) if failures.is_empty() => failures.extend(errors.pop()),
-            _ => {}
-        }
-        // If the design lost through a needless election, say so. The lab would report two leaders,
-        // but the old leader is only paused, and the brief's requirement is about the election.
-        if let Some(loss) = postmortem.losses().next()
-            && let Measurement::Election(delay) = loss.measurement
-        {
-            failures = vec![format!("A needless election: a new leader after {}.", latency(delay))];
-        }
-
-        // Prefer the figures that were measured for the losses as the errors, because they are
-        // closer to the learner's choice than the lab's explanation is.
-        let figures: Vec<String> = postmortem
-            .losses()
-            .filter_map(|loss| describe_measurement(&loss.measurement))
-            .dedup()
-            .collect();
-        if !figures.is_empty() {
-            errors = figures;
-        } else if errors.is_empty() {
-            errors.push("No step lies in between.".to_owned());
+        let mut lab_errors = explanation_lines(postmortem, Stage::Error);
+        let mut lab_failures = explanation_lines(postmortem, Stage::Failure);
+        // If the explanation of a safety violation ends in an error, show that as the failure.
+        if breach.is_unsafe() && lab_failures.is_empty() {
+            lab_failures.extend(lab_errors.pop());
         }
 
         let session = &postmortem.session;
         let assessment = Assessment::of(session);
         Defeat {
             moment: format!("seed {}, at {}", session.seed(), instant(assessment.now)),
-            faults,
-            errors,
-            failures,
+            faults: fault_sentences(postmortem, attack),
+            errors: error_sentences(postmortem, lab_errors),
+            failures: failure_sentences(postmortem, breach, lab_failures),
             zones: zones(session),
             served: served_per_bin(&assessment),
             fault_bin: assessment.fault().map(|assessed| (assessed.fault.at.0 / BIN.0) as usize),
         }
+    }
+}
+
+fn fault_sentences(postmortem: &Postmortem, attack: &Attack) -> Vec<String> {
+    let lab_faults = explanation_lines(postmortem, Stage::Fault);
+    if lab_faults.is_empty() { vec![default_fault(postmortem, attack)] } else { lab_faults }
+}
+
+/// Prefers the figures that were measured for the *losses*, the learner's choices that allowed the
+/// defeat. They are closer to those choices than `lab_errors` are.
+fn error_sentences(postmortem: &Postmortem, lab_errors: Vec<String>) -> Vec<String> {
+    let figures: Vec<String> = postmortem
+        .losses()
+        .filter_map(|loss| describe_measurement(&loss.measurement))
+        .dedup()
+        .collect();
+    if !figures.is_empty() {
+        return figures;
+    }
+    if !lab_errors.is_empty() {
+        return lab_errors;
+    }
+    vec!["No step lies in between.".to_owned()]
+}
+
+/// States the broken requirement.
+fn failure_sentences(
+    postmortem: &Postmortem,
+    breach: &Breach,
+    lab_failures: Vec<String>,
+) -> Vec<String> {
+    // If the design lost through a needless election, say so. The lab would report two leaders, but
+    // the old leader is only paused, and the requirement is about the election.
+    if let Some(loss) = postmortem.losses().next()
+        && let Measurement::Election(delay) = loss.measurement
+    {
+        return vec![format!("A needless election: a new leader after {}.", latency(delay))];
+    }
+    match breach {
+        Breach::Slo(result) => vec![english::sentence(&describe_missed_slo(result))],
+        // The challenge forbids an error that caused no failure.
+        Breach::Unexpected(property) if lab_failures.is_empty() => {
+            let name = display_names::error_name(property);
+            vec![format!("The brief rules out this error: {name}.")]
+        }
+        Breach::Unexpected(_) | Breach::Unsafe(_) => lab_failures,
     }
 }
 

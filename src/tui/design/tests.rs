@@ -228,5 +228,7 @@ fn safety_comes_before_speed_and_no_tick_is_unearned() {
     }
     let passed = attempt("restarts", "wait-for=majority fsync=on disk=1ms fencing=on catch-up=on");
     assert_eq!(passed.evaluation.cost(), passed.evaluation.brief.par);
-    assert!(passed.credits().expect("it survives").found.iter().all(|it| it.cheaper.is_none()));
+    assert!(
+        passed.credits().expect("it survives").found.iter().all(|it| it.cheaper_value.is_none())
+    );
 }

@@ -197,7 +197,7 @@ fn credit_lines(evaluation: &Evaluation, credits: &Credits) -> Vec<CreditLine> {
         lines.push(CreditLine {
             choice: settings[credit.option].clone(),
             text: describe_credit(evaluation, credit),
-            is_unneeded: credit.cheaper.is_some(),
+            is_unneeded: credit.cheaper_value.is_some(),
         });
     }
     // If several choices could be cheaper, add a last row that warns against changing them all.
@@ -213,19 +213,19 @@ fn describe_credit(evaluation: &Evaluation, credit: &Credit) -> String {
     let brief = evaluation.brief;
     let option = &brief.options[credit.option];
     let purpose = format!("It is there to {}.", option.purpose);
-    if credit.cheaper == Some(FIRST_VALUE) {
+    if credit.cheaper_value == Some(FIRST_VALUE) {
         return format!("Not needed against these attacks. {purpose}");
     }
 
     let without = describe_without_choice(brief, credit);
-    if let Some(value) = credit.cheaper {
+    if let Some(value) = credit.cheaper_value {
         let name = &option.values[value].name;
         let saving = evaluation.cost() - brief.cost(&evaluation.design.with(credit.option, value));
         return format!(
             "{without} Against these attacks [{name}] is enough, and saves {saving}. {purpose}"
         );
     }
-    if let Some(FailingValue { value, attack }) = credit.nearest {
+    if let Some(FailingValue { value, attack }) = credit.costliest_failing {
         let name = &option.values[value].name;
         let title = &brief.attacks[attack].title;
         return format!("{without} With [{name}], it fails \"{title}\".");
@@ -236,13 +236,14 @@ fn describe_credit(evaluation: &Evaluation, credit: &Credit) -> String {
 /// Says which attacks defeat the design if the option has its first value.
 fn describe_without_choice(brief: &Brief, credit: &Credit) -> String {
     let value = &brief.options[credit.option].values[FIRST_VALUE].name;
-    let defeats = credit.stops.len();
+    let defeats = credit.stopped_attacks.len();
     if defeats == 0 {
         return format!("With [{value}], the design survives too.");
     }
     if defeats > 1 && defeats == brief.attacks.len() {
         return format!("With [{value}], every attack wins.");
     }
-    let titles = credit.stops.iter().map(|&attack| format!("\"{}\"", brief.attacks[attack].title));
+    let titles =
+        credit.stopped_attacks.iter().map(|&attack| format!("\"{}\"", brief.attacks[attack].title));
     format!("With [{value}], it fails {}.", english::list(titles, "and"))
 }

@@ -191,28 +191,33 @@ fn blindness(system: System, fault: &Fault) -> String {
 
 /// Says what remains unknown about the cause of a fault that is over.
 fn cause(system: System, fault: &Fault) -> String {
+    if fault.location == Location::Release {
+        return format!("The bug in version {NEW_VERSION} is not found yet, so hold that release.");
+    }
     let nodes = names(system, &fault.nodes);
-    match (fault.kind, fault.location) {
-        (_, Location::Release) => {
-            format!("The bug in version {NEW_VERSION} is not found yet, so hold that release.")
-        }
-        (Kind::Reboot | Kind::LongReboot, _) => format!("Nobody knows yet why {nodes} rebooted."),
-        (Kind::FullDisk, _) => {
+    match fault.kind {
+        Kind::Reboot | Kind::LongReboot => format!("Nobody knows yet why {nodes} rebooted."),
+        Kind::FullDisk => {
             format!("Nobody knows yet what filled the disk of {nodes}, so it may fill again.")
         }
-        (Kind::Surge, _) => {
-            "Nobody knows yet what caused the surge, or when the next one comes.".into()
-        }
-        (Kind::BusyHour, _) => {
+        Kind::Surge => "Nobody knows yet what caused the surge, or when the next one comes.".into(),
+        Kind::BusyHour => {
             "The load is unexplained, and its alert pages although clients are fine.".into()
         }
-        (Kind::ZonePowerLoss, _) => {
+        Kind::ZonePowerLoss => {
             format!("Nobody knows yet why zone {} lost power.", system.zone(fault.nodes[0]))
         }
-        (_, Location::Process) => {
+        _ => cause_by_location(fault, &nodes),
+    }
+}
+
+/// Like `cause`, for a kind of fault that has no sentence of its own.
+fn cause_by_location(fault: &Fault, nodes: &str) -> String {
+    match fault.location {
+        Location::Process => {
             format!("The bug in the process of {nodes} is not found yet, so it can recur.")
         }
-        (_, Location::Machine) => format!("Nobody knows yet why the machine of {nodes} failed."),
+        Location::Machine => format!("Nobody knows yet why the machine of {nodes} failed."),
         _ if fault.blinds_monitor() => "Nobody knows yet why the monitor's link failed.".into(),
         _ => "Nobody knows yet why the network failed.".into(),
     }

@@ -13,9 +13,10 @@ use crate::oncall::System;
 use crate::oncall::case::fault::Fault;
 use crate::oncall::damage::Damage;
 use crate::oncall::debrief::{Debrief, WAITING};
+use crate::oncall::look_ahead::LOOK_AHEAD;
 use crate::oncall::mitigation::{Action, Leftover, includes};
 use crate::oncall::response::Flaw;
-use crate::oncall::scoring::{INCIDENT_LENGTH, LOOK_AHEAD, NOISE};
+use crate::oncall::scoring::{INCIDENT_LENGTH, NOISE};
 use crate::oracles::finding::format_exact;
 use crate::sim::Instant;
 

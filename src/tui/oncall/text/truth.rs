@@ -82,19 +82,24 @@ pub(super) fn cure(situation: &Situation, fault: &Fault) -> String {
     } else {
         format!("The fault of {}", names(situation.system, &fault.nodes))
     };
-    // The guarded arms are the exceptions. For any other fault, the location decides the cure.
-    match fault.location {
-        _ if fault.kind == Kind::Reboot => {
-            format!("{subject} was over after {}.", format_exact(REBOOT_TIME))
-        }
-        _ if fault.blinds_monitor() => {
-            "The false alarm came from the monitor's network, which another team repairs."
-                .to_owned()
-        }
-        _ if !fault.needs_repair() => "The false alarm needs no action on the service.".to_owned(),
-        _ if fault.kind == Kind::FullDisk => format!(
+
+    if fault.kind == Kind::Reboot {
+        return format!("{subject} was over after {}.", format_exact(REBOOT_TIME));
+    }
+    if fault.blinds_monitor() {
+        return "The false alarm came from the monitor's network, which another team repairs."
+            .to_owned();
+    }
+    if !fault.needs_repair() {
+        return "The false alarm needs no action on the service.".to_owned();
+    }
+    if fault.kind == Kind::FullDisk {
+        return format!(
             "{subject} was a full disk. You cannot free space here, so only a replacement cures it."
-        ),
+        );
+    }
+
+    match fault.location {
         Location::Release if fault.kind == Kind::ForgesValues => {
             format!("{subject} came with the deploy. A rollback ends it, but repairs no data.")
         }
