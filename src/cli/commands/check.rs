@@ -322,8 +322,8 @@ fn examine_talk(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
     require_talk_fit(name, &talk)?;
 
     set_task(&format!("Rehearsing the talk {name}"));
-    let (_, surprises) = talk_rehearsal::rehearsal(&talk, seed);
-    Ok(present::report_rehearsal(name, &surprises, seed))
+    let (_, problems) = talk_rehearsal::rehearsal(&talk, seed);
+    Ok(present::report_rehearsal(name, &problems, seed))
 }
 
 /// A replay claims only that it reproduces the recorded run.

@@ -3,10 +3,9 @@
 //! A talk can set an *exercise* as homework, and a student hands in a token of a run that solves
 //! it. If a talk's exercise has changed between releases, a run may solve any of its versions.
 //!
-//! A token encodes a run's scenario, its seed and the student's actions. Grading replays it and
-//! *marks* it, which yields a [`Marked`]: the actions (`how`), their number (`faults`), the
-//! violated properties (`broke`), and why the run is no solution (`lacks`), if it is none. Each
-//! submission becomes one row of a table or of a CSV file.
+//! A token encodes a run's scenario, its seed and the student's actions. Grading replays it, and
+//! checks the run against the exercise. Each submission becomes one row of a table or of a CSV
+//! file.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -167,7 +166,7 @@ fn exercises_note(exercises: &[Exercise], rows: &[Row<'_>]) -> Option<String> {
 
 /// Grades each submission, and notes which ones repeat another student's run.
 fn grade_all<'a>(submissions: &'a [Submission], exercises: &[Exercise]) -> Vec<Row<'a>> {
-    let mut first_submitters: Vec<(RunIdentity, &str)> = Vec::new();
+    let mut first_submitters = FirstSubmitters::default();
     let mut rows = Vec::new();
     for (index, submission) in submissions.iter().enumerate() {
         set_task(&format!("grading submission {} of {}", index + 1, submissions.len()));
@@ -181,13 +180,10 @@ fn grade_all<'a>(submissions: &'a [Submission], exercises: &[Exercise]) -> Vec<R
         if let Some(Ok(replay)) = replay
             && let Some(identity) = RunIdentity::of(replay)
         {
-            match first_submitters.iter().find(|(known, _)| *known == identity) {
-                None => first_submitters.push((identity, &submission.name)),
-                // A student who hands in the same run twice has not copied it.
-                Some((_, first)) if *first == submission.name => {}
-                Some((_, first)) => {
-                    row.sentences.push(format!("This is the same run as {first}'s."));
-                }
+            let first = first_submitters.get_or_insert(identity, &submission.name);
+            // A student who hands in the same run twice has not copied it.
+            if first != submission.name {
+                row.sentences.push(format!("This is the same run as {first}'s."));
             }
         }
         rows.push(row);
@@ -196,6 +192,21 @@ fn grade_all<'a>(submissions: &'a [Submission], exercises: &[Exercise]) -> Vec<R
 
     number_repeated_submissions(&mut rows);
     rows
+}
+
+/// The student who first submitted each distinct run.
+#[derive(Default)]
+struct FirstSubmitters<'a>(Vec<(RunIdentity, &'a str)>);
+
+impl<'a> FirstSubmitters<'a> {
+    /// Returns the first student who submitted `run`. If the run is new, that is `student`.
+    fn get_or_insert(&mut self, run: RunIdentity, student: &'a str) -> &'a str {
+        if let Some((_, first)) = self.0.iter().find(|(known, _)| *known == run) {
+            return first;
+        }
+        self.0.push((run, student));
+        student
+    }
 }
 
 impl RunIdentity {
@@ -223,10 +234,9 @@ fn number_repeated_submissions(rows: &mut [Row<'_>]) {
     }
 }
 
-/// Marks a run against the first exercise that it solves. If it solves none, the row says why for
-/// each.
+/// Checks a run against each exercise in turn, and stops at the first one that it solves.
 fn grade<'a>(submission: &'a Submission, replay: &Replay, exercises: &[Exercise]) -> Row<'a> {
-    let mut row = Row::new(submission, GradeOutcome::No, Vec::new());
+    let mut attempts = Vec::new();
     let mut replays_differently = false;
     for exercise in exercises {
         let graded = match exercise.mark(replay) {
@@ -235,30 +245,39 @@ fn grade<'a>(submission: &'a Submission, replay: &Replay, exercises: &[Exercise]
         };
         replays_differently |= graded.has_changed;
 
-        let Some(reason_unsolved) = &graded.marked.lacks else {
-            row = Row::solved(submission, graded.marked, exercise.name());
-            // If the run solves only a former exercise, say so. The teacher may have set the
-            // current one, whose rules the run does not satisfy.
-            if let Some(current) = exercises[0].name()
-                && exercise.name() != Some(current)
-            {
-                row.sentences.push(format!("It does not solve `{current}`."));
-            }
+        let attempt = Attempt { exercise: exercise.name(), marked: graded.marked };
+        let is_solved = attempt.is_solved();
+        attempts.push(attempt);
+        if is_solved {
             break;
-        };
-        if let Some(name) = exercise.name() {
-            row.sentences.push(format!("Against `{name}`:"));
         }
-        row.sentences.push(reason_unsolved.clone());
-        // Keep the marks from the first exercise, which is the current one. A former exercise may
-        // not even replay the run.
-        row.marked.get_or_insert(graded.marked);
     }
 
+    let mut row = match attempts.pop_if(|last| last.is_solved()) {
+        Some(solution) => Row::solved(submission, solution, exercises[0].name()),
+        None => Row::unsolved(submission, attempts),
+    };
     if replays_differently {
         row.sentences.insert(0, CHANGED_RUN.to_owned());
     }
     row
+}
+
+/// The result of checking a run against one exercise.
+struct Attempt {
+    /// The name of the exercise, if its talk has had several.
+    exercise: Option<&'static str>,
+    marked: Marked,
+}
+
+impl Attempt {
+    fn reason_unsolved(&self) -> Option<&str> {
+        self.marked.lacks.as_deref()
+    }
+
+    fn is_solved(&self) -> bool {
+        self.reason_unsolved().is_none()
+    }
 }
 
 impl<'a> Row<'a> {
@@ -266,18 +285,43 @@ impl<'a> Row<'a> {
         Row { submission, outcome, exercise: None, marked: None, sentences }
     }
 
+    /// Builds the row of a run that solves an exercise, which need not be the current one.
     fn solved(
         submission: &'a Submission,
-        marked: Marked,
-        exercise: Option<&'static str>,
+        solution: Attempt,
+        current_exercise: Option<&'static str>,
     ) -> Row<'a> {
+        let Attempt { exercise, marked } = solution;
         let name = exercise.map(|name| format!(" `{name}`")).unwrap_or_default();
         let mut sentences = vec![format!("The run solves the exercise{name}.")];
-        if !marked.broke.is_empty() {
-            let violated = marked.broke.iter().map(|id| display_names::for_property(id).guarantee);
-            sentences.push(format!("It violates {}.", english::list(violated, "and")));
+        let violated = &marked.broke;
+        if !violated.is_empty() {
+            let guarantees = violated.iter().map(|id| display_names::for_property(id).guarantee);
+            sentences.push(format!("It violates {}.", english::list(guarantees, "and")));
+        }
+        // If the run solves only a former exercise, say so. The teacher may have set the current
+        // one, whose rules the run does not satisfy.
+        if let Some(current) = current_exercise
+            && exercise != Some(current)
+        {
+            sentences.push(format!("It does not solve `{current}`."));
         }
         Row { submission, outcome: GradeOutcome::Yes, exercise, marked: Some(marked), sentences }
+    }
+
+    /// Builds the row of a run that solves no exercise, with the reason for each.
+    fn unsolved(submission: &'a Submission, attempts: Vec<Attempt>) -> Row<'a> {
+        let mut sentences = Vec::new();
+        for attempt in &attempts {
+            if let Some(name) = attempt.exercise {
+                sentences.push(format!("Against `{name}`:"));
+            }
+            sentences.extend(attempt.reason_unsolved().map(str::to_owned));
+        }
+        // Take the student's actions from the first exercise, which is the current one. A former
+        // exercise may not even replay the run.
+        let marked = attempts.into_iter().next().map(|attempt| attempt.marked);
+        Row { submission, outcome: GradeOutcome::No, exercise: None, marked, sentences }
     }
 
     /// Builds the row of a submission that has no token: its file is damaged, or nothing was handed

@@ -1,13 +1,10 @@
 //! `faultlab present`: presents a talk, controlled with a presentation remote.
 //!
 //! A lesson, an incident, a script or a saved run can be presented too, and is first converted into
-//! a talk. `--check` *rehearses* a talk: it plays every step without a screen, and collects the
-//! *surprises*, which are the things that do not go as written.
+//! a talk. A talk is a list of steps (`Talk::beats`), each of which plays part of a run.
 //!
-//! A talk is a list of *steps* (`Talk::beats`), each of which plays part of a run. A *textbook
-//! moment* is a built-in scripted scenario that shows one point of a paper. An *idle line* is a
-//! line of a script or talk that has no effect. The `require_…_fit` calls refuse a run that would
-//! exceed the limit on simulated events.
+//! `--check` *rehearses* a talk: it plays every step without a screen, and reports those that do
+//! not go as written.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -146,7 +143,8 @@ fn load_builtin_talk(wanted: &str) -> Result<NamedTalk> {
     Ok(NamedTalk { name: name.to_owned(), talk })
 }
 
-/// Converts the text of any kind of file that can be presented into a talk.
+/// Converts the text of any kind of file that can be presented into a talk. Fails if one of its
+/// runs would exceed the limit on simulated events.
 fn talk_from_text(file: &str, text: &str) -> Result<Talk> {
     let talk = if is_lesson(text) {
         from_replay_or_lesson::of_lesson(&read_lesson(file, text)?)
@@ -184,12 +182,12 @@ fn talk_from_saved_run(name: &str, text: &str) -> Result<Talk> {
 /// Does a dry run of a talk, and prints its outline and any problems.
 fn check(wanted: &str) -> Result<ExitCode> {
     let NamedTalk { name, talk } = load_talk(wanted)?;
-    let (screens, surprises) = talk_rehearsal::rehearsal(&talk, REHEARSAL_SEED);
+    let (screens, problems) = talk_rehearsal::rehearsal(&talk, REHEARSAL_SEED);
     print_outline(&talk, &screens)?;
 
-    let errors = report_rehearsal(wanted, &surprises, REHEARSAL_SEED);
+    let errors = report_rehearsal(wanted, &problems, REHEARSAL_SEED);
     if errors.is_empty() {
-        let caveat = match surprises.len() {
+        let caveat = match problems.len() {
             0 => String::new(),
             warnings => format!(", apart from {}", english::count(warnings, "warning")),
         };
@@ -226,24 +224,24 @@ fn print_outline(talk: &Talk, screens: &[RehearsedScreen]) -> Result<()> {
     Ok(())
 }
 
-/// Prints the warnings and the idle lines of a rehearsal. Returns its errors, for the caller to
-/// print.
+/// Prints the warnings of a rehearsal, and the *idle lines*: lines of a script or talk that had no
+/// effect. Returns the errors, for the caller to print.
 pub(super) fn report_rehearsal(
     name: &str,
-    surprises: &[RehearsalProblem],
+    problems: &[RehearsalProblem],
     seed: u64,
 ) -> Vec<String> {
     // If the talk fails only because a built-in scenario has changed, every error is a warning.
-    if has_errors(surprises) && accept_with_former_scenarios(name, seed) {
-        for surprise in surprises {
-            print_error(&format_args!("warning: {name}: {surprise}\n"));
+    if has_errors(problems) && accept_with_former_scenarios(name, seed) {
+        for problem in problems {
+            print_error(&format_args!("warning: {name}: {problem}\n"));
         }
         return Vec::new();
     }
 
     let mut errors = Vec::new();
-    for surprise in surprises {
-        match surprise {
+    for problem in problems {
+        match problem {
             RehearsalProblem::Warning(text) => {
                 print_error(&format_args!("warning: {name}: {text}\n"));
             }
@@ -251,7 +249,7 @@ pub(super) fn report_rehearsal(
             RehearsalProblem::Idle(line) => {
                 let is_error = report_idle_line(name, line);
                 if is_error {
-                    errors.push(surprise.to_string());
+                    errors.push(problem.to_string());
                 }
             }
         }
@@ -272,8 +270,8 @@ fn report_idle_line(name: &str, line: &IdleLine) -> bool {
     true
 }
 
-fn has_errors(surprises: &[RehearsalProblem]) -> bool {
-    surprises.iter().any(|surprise| !matches!(surprise, RehearsalProblem::Warning(_)))
+fn has_errors(problems: &[RehearsalProblem]) -> bool {
+    problems.iter().any(|problem| !matches!(problem, RehearsalProblem::Warning(_)))
 }
 
 /// Returns whether a talk's file passes with the built-in scenarios of an earlier release, and
@@ -289,8 +287,8 @@ fn accept_with_former_scenarios(file: &str, seed: u64) -> bool {
 
 fn passes_rehearsal(file: &str, text: &str, seed: u64) -> bool {
     let Ok(talk) = talk_from_text(file, text) else { return false };
-    let (_, surprises) = talk_rehearsal::rehearsal(&talk, seed);
-    !has_errors(&surprises)
+    let (_, problems) = talk_rehearsal::rehearsal(&talk, seed);
+    !has_errors(&problems)
 }
 
 /// Formats a duration as minutes and seconds, such as `1:30`.

@@ -1,12 +1,8 @@
 //! `faultlab protocols`: lists the protocols, or describes one.
 //!
 //! A description is built from the protocol's registry [`Entry`], its default settings and its
-//! scenarios in `faultlab matrix` (*cells*). `to_text` lists its sections in order, and `to_json`
-//! gives the same facts under their released key names.
-//!
-//! A *property* is a condition that is checked during a run, and a [`Kind`] describes one. A
-//! scenario's `expect` field says which properties must hold or break. A *script* directs a run
-//! line by line, and refers to messages and timers by name.
+//! scenarios in `faultlab matrix`. `to_text` lists its sections in order, and `to_json` gives the
+//! same facts under their released key names.
 
 use std::fmt::Write;
 use std::process::ExitCode;
@@ -28,7 +24,7 @@ use crate::lab::write_ron;
 use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::oracles;
 use crate::oracles::display_names::Category;
-use crate::oracles::{Kind, OF_LOAD, OF_MONITORS, Severity, display_names};
+use crate::oracles::{Kind as PropertyKind, OF_LOAD, OF_MONITORS, Severity, display_names};
 use crate::protocols::mesh::config_value_types::Named;
 use crate::protocols::mesh::{NeedSpec, PartSpec, renamed_fields};
 use crate::protocols::{Entry, PROTOCOLS, ProtocolSpec};
@@ -156,8 +152,8 @@ impl ProtocolDescription {
         format!("{title}\n{}\n{}", paragraph(entry.how_it_works()), definitions(0, &facts))
     }
 
-    /// Lists the properties checked for this protocol by category, with the outcomes that a
-    /// scenario's `expect` field can require for them.
+    /// Lists the *properties*, the conditions that are checked during a run of this protocol. Each
+    /// category names the outcomes that a scenario's `expect` field can require.
     fn properties(&self) -> String {
         let mut text = String::new();
         for (category, heading) in [
@@ -181,7 +177,7 @@ impl ProtocolDescription {
 
     /// Describes a property. Adds how `expect` spells the failure of a liveness property, and the
     /// scenario field without which the property is not checked, if there is one.
-    fn describe_property(&self, kind: &Kind, category: Category) -> String {
+    fn describe_property(&self, kind: &PropertyKind, category: Category) -> String {
         let mut text = kind.says.to_owned();
         if category == Category::Liveness && kind.grade != Severity::Deviation {
             let _ = write!(text, " Otherwise {}.", Expectation::broken(kind.grade));
@@ -203,7 +199,7 @@ impl ProtocolDescription {
         format!("\nMessages, with their names and fields in traces and scripts\n{table}")
     }
 
-    /// Lists the other names that a script for this protocol can use:
+    /// A *script* directs a run line by line. Besides the protocol's messages, it can name:
     ///
     /// - `call` and `answer`, which are message names in every protocol;
     /// - its timers;
@@ -270,7 +266,7 @@ fn message_json(kind: &MessageKind) -> Value {
     json!({"name": kind.name, "glyph": kind.glyph, "nature": class, "fields": kind.fields})
 }
 
-fn property_json(entry: &Entry, kind: &Kind) -> Value {
+fn property_json(entry: &Entry, kind: &PropertyKind) -> Value {
     json!({
         "property": kind.property,
         "broken": Expectation::broken(kind.grade),
@@ -289,7 +285,7 @@ fn cell_json(cell: &Cell) -> Value {
 }
 
 /// Names a tolerated error after the error itself, and any other property after its guarantee.
-fn property_title(kind: &Kind) -> &'static str {
+fn property_title(kind: &PropertyKind) -> &'static str {
     let names = display_names::for_property(kind.property);
     if kind.grade == Severity::Deviation { names.violation } else { names.guarantee }
 }
@@ -298,7 +294,7 @@ fn property_title(kind: &Kind) -> &'static str {
 const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.
-fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
+fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static PropertyKind> {
     let settings = (entry.make)();
     let can_have_queue = matches!(settings, ProtocolSpec::Mesh(_));
     // Start with the protocol's own properties. Add those of overload, of monitors and of message
@@ -308,7 +304,7 @@ fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
     properties.extend(&OF_MONITORS);
     properties.extend(delivery_properties(&settings, can_have_queue));
 
-    let mut kinds: Vec<&'static Kind> = Vec::new();
+    let mut kinds: Vec<&'static PropertyKind> = Vec::new();
     for kind in properties.into_iter().filter_map(oracles::find) {
         if !kinds.iter().any(|listed| listed.property == kind.property) {
             kinds.push(kind);

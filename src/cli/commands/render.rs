@@ -3,10 +3,8 @@
 //! The run or talk is played on the real screens without a terminal, and each frame goes to a
 //! [`Recording`]. A *still* is a single frame, which `--at` selects. The output is deterministic.
 //!
-//! A *talk* is a series of slides, and is addressed by step numbers. A *run* is addressed by
-//! simulated time. `Args::is_talk` decides which of the two the argument is, and `record_talk` or
-//! `record_run` then produces the frames. The *picture* is the diagram on the screen, without the
-//! text and key hints around it.
+//! A position in a talk is a step number, as in `--at 3`. A position in a run is a simulated time,
+//! as in `--at 5s`. Some arguments can be either a talk or a run, and `Args::is_talk` decides.
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -180,12 +178,11 @@ struct Recording<'a> {
 impl<'a> Recording<'a> {
     fn new(args: &'a Args, theme: &Theme) -> Recording<'a> {
         let (_, screen_height) = args.size;
-        let is_still = args.at.is_some();
         Recording {
             args,
             // A still uses the plain light or dark palette. An animation also takes the theme's own
             // text and background colours.
-            svg_palette: if is_still {
+            svg_palette: if args.is_still() {
                 ExportPalette::under(theme)
             } else {
                 ExportPalette::of(theme)
@@ -209,7 +206,7 @@ impl<'a> Recording<'a> {
         self.height = self.height.max(used_rows);
 
         if args.svg.is_some() {
-            if args.at.is_some() {
+            if args.is_still() {
                 self.still = Some(if args.picture_only { trimmed(frame) } else { frame.clone() });
             } else {
                 self.animation.add(frame, &self.svg_palette, micros);
@@ -238,28 +235,34 @@ impl<'a> Recording<'a> {
 }
 
 impl Args {
-    /// Returns whether to present the argument as slides. The first rule that applies decides:
-    ///
-    /// 1. An argument that is not a run is slides if it names a talk or a lesson.
-    /// 2. A still at a time, such as `--at 5s`, is not slides.
-    /// 3. A run with a script is slides.
-    /// 4. A run that can also be loaded as a talk is slides if its positions are step numbers.
+    /// Returns whether to write a single frame instead of an animation.
+    const fn is_still(&self) -> bool {
+        self.at.is_some()
+    }
+
+    /// Returns whether to record the argument as the slides of a talk, rather than as a run.
     fn is_talk(&self) -> bool {
-        let Ok(source) = resolve_run_argument::read_source(&self.what) else {
+        let Ok(run) = resolve_run_argument::read_source(&self.what) else {
             return names_talk_or_lesson(&self.what);
         };
+        // A still at a time, such as `--at 5s`, shows the run itself, even if it has a script.
         let has_time = self.positions().any(|position| matches!(position, Position::Time(_)));
-        if has_time && self.at.is_some() {
+        if has_time && self.is_still() {
             return false;
         }
+        if has_script(&run) {
+            return true;
+        }
+        // An incident, for example, is both a run and a talk. Step numbers select the talk.
         let has_only_steps = !has_time && self.positions().next().is_some();
-        has_script(&source) || (has_only_steps && present::load_talk(&self.what).is_ok())
+        has_only_steps && present::load_talk(&self.what).is_ok()
     }
 
     fn positions(&self) -> impl Iterator<Item = &Position> {
         [&self.at, &self.from, &self.to].into_iter().flatten()
     }
 
+    /// Selects the *picture*: the diagram on the screen, without the text and key hints around it.
     fn picture(&self) -> Picture {
         if self.space_time { Picture::SpaceTime(None) } else { Picture::Cluster }
     }
@@ -357,7 +360,7 @@ fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
     }
 
     // A still of the whole screen is drawn directly. Anything else is recorded from the running UI.
-    if args.at.is_some() && !args.picture_only {
+    if args.is_still() && !args.picture_only {
         sink(&draw_still(session, incident, theme, args), STILL_US);
     } else {
         let mut state = open_lab(args, rewind(session, from), incident);

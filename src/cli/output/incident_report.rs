@@ -1,11 +1,11 @@
 //! Command output for an incident: the text and JSON reports of `run`, and the experiment table.
 //!
-//! An *incident* is a model of a real outage, and its *figures* are statistics such as the outage's
-//! length. The *baseline* is the run with the incident's own scenario and seed, which is compared
-//! with the documented facts. Any other run, such as one with a *what-if* (a change to the
-//! scenario), is compared with the baseline.
+//! An *incident* is a model of a real outage. Its *baseline* is the run with the incident's own
+//! scenario and seed (`Incident::actual_run`), which is compared with the documented facts. Any
+//! other run is compared with the baseline.
 //!
-//! A *step* is one event of the outage. The report has a table of steps and a table of figures:
+//! The report has a table of the outage's events, called steps, and a table of statistics, called
+//! figures:
 //!
 //! ```text
 //!    UTC class          role         step                                          source
@@ -15,9 +15,6 @@
 //!                    simulated   documented
 //! DNS outage         5 h 30 min  5 h 30 min (Cloudflare; model fitted)
 //! ```
-//!
-//! The incident's own methods call the baseline the *actual run*, and the experiment table calls it
-//! the *replay*. A figure's field `is` says which statistic it measures.
 
 use std::fmt::Write as _;
 
@@ -75,7 +72,7 @@ fn headline(run: &IncidentRun) -> String {
     wrap_hanging(&format!("{state} at {time} UTC  "), &figures)
 }
 
-/// Says which run this is: its incident, digest, seed and what-ifs.
+/// Says which run this is: its incident, digest, seed and *what-ifs* (changes to the scenario).
 fn describe_run(run: &IncidentRun, session: &Session, is_baseline: bool) -> String {
     let incident = run.incident;
     let seed = session.seed();
@@ -263,15 +260,15 @@ pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
     text
 }
 
-/// Returns the headings, the figures of the replay, and then the medians for the baseline scenario
-/// and for each combination of what-ifs.
+/// Returns the headings, the figures of the baseline run (labelled `replay`), and then the medians
+/// for the unchanged scenario and for each combination of what-ifs.
 fn experiment_rows(incident: &'static Incident, outcome: &Outcome) -> Vec<Vec<String>> {
-    let replay = incident.actual_run();
+    let baseline = incident.actual_run();
     let mut headings = vec![String::new()];
-    let mut replay_row = vec![format!("replay (seed {})", incident.seed)];
+    let mut baseline_row = vec![format!("replay (seed {})", incident.seed)];
     for (_, figure) in incident.figures.iter() {
         headings.push(figure.label.clone());
-        replay_row.push(replay.statistic_text(&figure.is));
+        baseline_row.push(baseline.statistic_text(&figure.is));
     }
 
     let mut titles = vec!["baseline".to_owned()];
@@ -279,7 +276,7 @@ fn experiment_rows(incident: &'static Incident, outcome: &Outcome) -> Vec<Vec<St
         titles.push(incident.what_if_titles(&what_ifs));
     }
 
-    let mut rows = vec![headings, replay_row];
+    let mut rows = vec![headings, baseline_row];
     for (result, title) in outcome.rows.iter().zip(titles) {
         let mut row = vec![if is_mostly_unfinished(result) { title + " +" } else { title }];
         for (name, figure) in incident.figures.iter() {

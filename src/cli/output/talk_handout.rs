@@ -1,13 +1,9 @@
 //! The question sheet and the answer sheet of a talk, as Markdown.
 //!
 //! A talk is a series of steps (`Talk::beats`), some of which ask the audience a question. It may
-//! show an *incident*: a model of a real outage, whose *cascade* is its timeline of events.
+//! show an *incident*, which is a model of a real outage.
 //!
 //! A sheet is a list of Markdown blocks. Every text that comes from a file goes through `escape`.
-//!
-//! A talk is either written by an author or *generated* from an incident file. A *what-if* is a
-//! rerun of an incident with one change. In a talk's data, `says` is a caption and `asks` a
-//! question.
 
 use itertools::Itertools;
 
@@ -188,7 +184,7 @@ impl Handout<'_> {
         }
     }
 
-    /// Asks students to classify the steps of an incident.
+    /// Asks students to classify the steps of an incident's *cascade*, its timeline of events.
     fn blank_cascade(&self, incident: &'static Incident) -> String {
         let heading = "## The cascade".to_owned();
         let task = format!(
@@ -198,8 +194,9 @@ impl Handout<'_> {
         self.keep_on_one_page(&[heading, task, timeline_table(incident, Sheet::Questions)])
     }
 
-    /// Classifies and explains the steps of an incident. A generated talk also gets the result of
-    /// one what-if for each discussion question.
+    /// Classifies and explains the steps of an incident. If the talk was generated from the
+    /// incident, each discussion question also gets the result of a *what-if*: a rerun with one
+    /// change.
     fn solved_cascade(&self, incident: &'static Incident) -> Vec<String> {
         let mut blocks =
             vec!["### The cascade".to_owned(), timeline_table(incident, Sheet::Answers)];
@@ -234,8 +231,8 @@ impl Handout<'_> {
         vec![format!("{heading_marker} Homework"), task]
     }
 
-    /// Returns whether the talk was generated from an incident file. If so, its questions and
-    /// captions are omitted, because they repeat the incident's timeline table.
+    /// Returns whether the talk was generated from an incident file, and not written by an author.
+    /// If so, its questions and captions are omitted, because they repeat the incident's timeline.
     fn is_generated(&self) -> bool {
         self.talk.source_incident().is_some()
     }
@@ -399,10 +396,11 @@ fn timeline_table(incident: &'static Incident, sheet: Sheet) -> String {
     // Higher indices are the steps of the recovery, which are not classified.
     for index in steps.filter(|index| *index < incident.cascade.len()) {
         let step = incident.step(index);
-        // Mark a time as simulated unless it is the documented one, or the step precedes the run
-        // (sample 0) and so has no time.
-        let is_exact = run.occurred_at(index) == Some(0) || run.is_on_time(index);
-        let time = run.plain_time(index) + if is_exact { "" } else { " (simulated)" };
+        // A step that precedes the run is recorded at sample 0, and has no simulated time.
+        let precedes_run = run.occurred_at(index) == Some(0);
+        let is_documented_time = run.is_on_time(index);
+        let suffix = if precedes_run || is_documented_time { "" } else { " (simulated)" };
+        let time = run.plain_time(index) + suffix;
         let description = step.says.clone();
         rows.push(match sheet {
             Sheet::Questions => vec![time, description, String::new(), String::new()],

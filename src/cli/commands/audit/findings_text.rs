@@ -191,15 +191,17 @@ fn describe_side_effect(effect: &SideEffect) -> String {
     let lost_after = format_percent(effect.after.failed(), &effect.after);
     let looks_unchanged = lost_before == lost_after;
     let loses_more = effect.after.failed() > effect.before.failed();
-    match &effect.newly_missed {
-        // The shares look equal, so name the objective that is now missed.
-        Some(objective) if looks_unchanged => describe_objective(objective),
-        // No objective is newly missed, and the overall share during the fault shows no rise.
-        None if looks_unchanged || !loses_more => {
-            "more requests are lost after the fault, or of one kind".to_owned()
-        }
-        _ => format!("{lost_after} lost instead of {lost_before}"),
+    let comparison = format!("{lost_after} lost instead of {lost_before}");
+
+    // "2% lost instead of 2%" would explain nothing, so name the objective that is now missed.
+    if let Some(objective) = &effect.newly_missed {
+        return if looks_unchanged { describe_objective(objective) } else { comparison };
     }
+    if loses_more && !looks_unchanged {
+        return comparison;
+    }
+    // The totals during the fault show no rise, so the harm is elsewhere.
+    "more requests are lost after the fault, or of one kind".to_owned()
 }
 
 /// Names a dependency: `api → db`.

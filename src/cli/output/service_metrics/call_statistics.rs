@@ -22,7 +22,7 @@ use crate::cli::output::trace_json::failure_id;
 use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::sim::collections::SmallMap;
-use crate::sim::{CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
+use crate::sim::{Address, CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
 
 /// Length of the sliding window over which the peak rate is measured, unless the run is shorter.
 const WINDOW: Span = Span::secs(10);
@@ -84,39 +84,51 @@ impl CallCounter<'_> {
     }
 
     pub(super) fn observe(&mut self, record: &Record) {
-        // Find the service that the record's call went to. `Pulled` means that a fault took effect,
-        // which ends the period in which the baseline is measured.
-        let callee = match record.what {
+        match record.what {
+            // `Pulled` means that a fault took effect. The baseline is measured until the first.
             EventKind::Pulled { .. } => {
                 self.first_fault.get_or_insert(record.at);
-                return;
             }
-            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => to,
-            EventKind::Call(
-                CallEvent::Failed { service, .. }
-                | CallEvent::Hedged { service }
-                | CallEvent::FellBack { from: service, .. }
-                | CallEvent::Skipped { service },
-            ) => service,
-            _ => return,
+            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
+                let is_before_fault = self.first_fault.is_none();
+                if let Some(dependency) = self.dependency(record, to) {
+                    dependency.count_attempt(record.at, is_before_fault);
+                }
+            }
+            EventKind::Call(event) => self.observe_call_event(record, event),
+            _ => {}
+        }
+    }
+
+    fn observe_call_event(&mut self, record: &Record, event: CallEvent) {
+        let (CallEvent::Failed { service: callee, .. }
+        | CallEvent::Hedged { service: callee }
+        | CallEvent::FellBack { from: callee, .. }
+        | CallEvent::Skipped { service: callee }) = event
+        else {
+            return;
         };
-        let Some(from) = record.who.and_then(|caller| self.graph.index_of(caller)) else { return };
-        let Some(to) = self.graph.index_of(callee) else { return };
-        // The request of a health check goes to its own service, which is no dependency.
+        let Some(dependency) = self.dependency(record, callee) else { return };
+        match event {
+            CallEvent::Failed { why, .. } => dependency.count_failure(why),
+            CallEvent::Hedged { .. } => dependency.hedges += 1,
+            CallEvent::FellBack { .. } => dependency.fallbacks += 1,
+            CallEvent::Skipped { .. } => dependency.skipped += 1,
+            _ => {}
+        }
+    }
+
+    /// Returns the statistics on calls from the service that wrote `record` to that of `callee`.
+    /// Returns `None` if this is not a call from a service to one of its dependencies.
+    fn dependency(&mut self, record: &Record, callee: Address) -> Option<&mut Dependency> {
+        let from = self.graph.index_of(record.who?)?;
+        let to = self.graph.index_of(callee)?;
+        // The request of a health check goes to its own service, which is not a dependency.
         let is_health_check = from == to && !self.graph.parts[from].needs.contains(&to);
         if is_health_check {
-            return;
+            return None;
         }
-
-        let dependency = self.dependencies.entry((from, to)).or_default();
-        match record.what {
-            EventKind::Call(CallEvent::Failed { why, .. }) => dependency.count_failure(why),
-            EventKind::Call(CallEvent::Hedged { .. }) => dependency.hedges += 1,
-            EventKind::Call(CallEvent::FellBack { .. }) => dependency.fallbacks += 1,
-            EventKind::Call(CallEvent::Skipped { .. }) => dependency.skipped += 1,
-            // The only other record that gets here is a request being sent.
-            _ => dependency.count_attempt(record.at, self.first_fault.is_none()),
-        }
+        Some(self.dependencies.entry((from, to)).or_default())
     }
 
     /// Converts the counts to rates, for a run that ended at `end`.
