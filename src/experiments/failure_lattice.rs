@@ -134,13 +134,11 @@ enum Proof {
         /// must never violate `property`.
         random_class: &'static str,
     },
-    /// Shows that two failure classes can violate the same property, with one scenario for each.
+    /// Shows that class A can violate the same property as class B, with one scenario for each.
     SameViolation {
-        /// Name of a built-in scenario in which the second of the two compared failure classes
-        /// violates `property`.
+        /// Name of a built-in scenario in which a fault of class B (`of`) violates `property`.
         of_scenario: &'static str,
-        /// Name of a built-in scenario in which the first of the two compared failure classes
-        /// violates `property`.
+        /// Name of a built-in scenario in which a fault of class A (`by`) violates `property`.
         by_scenario: &'static str,
         /// The property that both scenarios violate.
         property: &'static str,

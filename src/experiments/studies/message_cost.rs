@@ -82,10 +82,15 @@ impl MessageCounts {
     /// Returns the number of message delays until the response. If the protocol sends no response,
     /// counts up to the last message delivery instead.
     fn delays(&self) -> Option<u64> {
-        match self.response_hops {
-            None if self.responses == 0 && self.max_hops > 0 => Some(self.max_hops),
-            hops => hops,
+        if self.response_hops.is_some() {
+            return self.response_hops;
         }
+        // A response was sent, but the client had not received it when the tracing ended.
+        if self.responses > 0 {
+            return None;
+        }
+        let has_deliveries = self.max_hops > 0;
+        has_deliveries.then_some(self.max_hops)
     }
 }
 

@@ -83,17 +83,21 @@ struct Group {
 /// The message counts and detection times of one trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Tally {
-    /// Number of probes of live members. `unanswered` counts those that got no ack.
-    probes: u64,
-    unanswered: u64,
-    /// Number of messages sent by all members before the crash.
-    sent: u64,
-    /// The period, counted from 1 at the crash, in which the crashed member was first probed. It is
-    /// 0 until then.
-    first_detection: u64,
-    /// The protocol period, counted from the crash, by which no member still considered the crashed
+    messages: MessageCounts,
+    /// The period, counted from 1 at the crash, in which the crashed member was first probed.
+    first_detection: Option<u64>,
+    /// The period, counted from 1 at the crash, by which no member still considered the crashed
     /// member alive.
-    full_detection: u64,
+    full_detection: Option<u64>,
+}
+
+/// The messages of all members before the crash.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct MessageCounts {
+    probes: u64,
+    /// Number of probes that got no ack.
+    unanswered: u64,
+    sent: u64,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
@@ -144,16 +148,20 @@ impl Group {
         let sum = |field: fn(&Tally) -> u64| tallies.iter().map(field).sum::<u64>() as f64;
         let mean = |field: fn(&Tally) -> u64| sum(field) / tallies.len() as f64;
         let sent_per_member_and_period =
-            mean(|tally| tally.sent) / f64::from(self.members) / self.periods as f64;
-        let unanswered = sum(|tally| tally.unanswered) / sum(|tally| tally.probes).max(1.0);
+            mean(|tally| tally.messages.sent) / f64::from(self.members) / self.periods as f64;
+        let unanswered =
+            sum(|tally| tally.messages.unanswered) / sum(|tally| tally.messages.probes).max(1.0);
+        // A trial without a detection within `PERIODS_MAX` adds 0 to the mean.
+        let first_detection = mean(|tally| tally.first_detection.unwrap_or(0));
+        let full_detection = mean(|tally| tally.full_detection.unwrap_or(0));
         // Neither the prober nor its target can be a helper.
         let helpers = u64::from(self.spec.helpers).min(u64::from(self.members) - 2);
         Row(vec![
             ("members", Cell::Whole(u64::from(self.members))),
             ("helpers", Cell::Whole(u64::from(self.spec.helpers))),
             ("trials", Cell::Whole(tallies.len() as u64)),
-            ("first_detection", Cell::Number(mean(|tally| tally.first_detection))),
-            ("all_know", Cell::Number(mean(|tally| tally.full_detection))),
+            ("first_detection", Cell::Number(first_detection)),
+            ("all_know", Cell::Number(full_detection)),
             ("sent", Cell::Number(sent_per_member_and_period)),
             ("unanswered", Cell::Number(unanswered)),
             ("expected_unanswered", Cell::Number(published::unanswered(loss, helpers))),
@@ -186,41 +194,41 @@ impl Group {
         // time `PERIOD`, hence the `+ 1`. Events due exactly at the crash time run after the crash.
         let crash_at = Instant((self.periods + 1) * PERIOD.0);
         run_to(&mut world, &mut sink, crash_at);
-        let mut tally = self.count_messages(&world);
+        let messages = self.count_messages(&world);
         let last_member = Address::Node(self.members);
         world.apply(crash_at, &injection(FaultId(1), crash(vec![last_member])), &mut sink);
 
+        let mut first_detection = None;
+        let mut full_detection = None;
         for period in 1..=PERIODS_MAX {
             // Run to the end of this period, then check whether any member is probing the crashed
             // one. The first such period is the first detection; earlier suspicions do not count.
             let period_end = crash_at + Span(period * PERIOD.0);
             run_to(&mut world, &mut sink, period_end);
-            if tally.first_detection == 0 && self.is_last_member_probed(&world) {
-                tally.first_detection = period;
+            if first_detection.is_none() && self.is_last_member_probed(&world) {
+                first_detection = Some(period);
             }
 
             // Run just past the end of the period, because a probe is evaluated only when the next
             // period begins.
             run_to(&mut world, &mut sink, period_end + Span(1));
-            if tally.first_detection > 0 && self.is_last_member_suspected_by_all(&world) {
-                tally.full_detection = period;
+            if first_detection.is_some() && self.is_last_member_suspected_by_all(&world) {
+                full_detection = Some(period);
                 break;
             }
         }
-        tally
+        Tally { messages, first_detection, full_detection }
     }
 
-    /// Returns a tally with the message counts so far, and no detection times.
-    fn count_messages(&self, world: &World<Swim, Silent>) -> Tally {
-        let mut tally =
-            Tally { probes: 0, unanswered: 0, sent: 0, first_detection: 0, full_detection: 0 };
+    fn count_messages(&self, world: &World<Swim, Silent>) -> MessageCounts {
+        let mut counts = MessageCounts::default();
         for number in 1..=self.members {
             let member = world.state(Address::Node(number));
-            tally.probes += member.probes;
-            tally.unanswered += member.unanswered;
-            tally.sent += member.sent;
+            counts.probes += member.probes;
+            counts.unanswered += member.unanswered;
+            counts.sent += member.sent;
         }
-        tally
+        counts
     }
 
     fn is_last_member_probed(&self, world: &World<Swim, Silent>) -> bool {

@@ -116,8 +116,9 @@ impl Link {
 #[derive(Clone, Copy)]
 struct Reply {
     took: Span,
-    /// The result of a read. A ping has none, and its verdict means nothing.
+    /// The result of a read, or `None` for a ping.
     outcome: Option<Outcome>,
+    /// How a client would classify the read. It is not used for a ping.
     verdict: Verdict,
 }
 
@@ -137,8 +138,8 @@ impl Run {
         Pings { answered: tally(&replies), median: percentile(&mut latencies, 50) }
     }
 
-    /// Pings `node` from each other node. It also pings each of those, to learn whether the
-    /// operator could have reached it.
+    /// Pings `node` from each of its peers. The operator would have to log in to a peer to do that,
+    /// so a peer's result counts only if the peer answers the operator's own pings.
     pub fn ping_from_peers(&self, node: Node) -> Vec<PeerPings> {
         let peers = self.recorder.system.nodes_except(&[node]);
         // Each peer has two links in a row: from the operator to the peer, and from the peer to
@@ -150,9 +151,9 @@ impl Run {
 
         let replies = self.exchange(&links, MessageType::Ping);
         let mut results = Vec::new();
-        for (peer, (to_operator, to_peer)) in peers.into_iter().zip(replies.iter().tuples()) {
-            let is_peer_reachable = !to_operator.is_empty();
-            results.push(PeerPings { peer, answered: is_peer_reachable.then(|| tally(to_peer)) });
+        for (peer, (from_peer, from_node)) in peers.into_iter().zip(replies.iter().tuples()) {
+            let is_peer_reachable = !from_peer.is_empty();
+            results.push(PeerPings { peer, answered: is_peer_reachable.then(|| tally(from_node)) });
         }
         results
     }
@@ -250,18 +251,22 @@ impl Exchange {
         let outcome = message.answers();
         let is_reply = outcome.is_some() || *message.kind == PONG;
         let serial = message.values[0];
-        // Ignore replies to other traffic. A serial number below this probe's range wraps around to
-        // a large offset, so one comparison covers both ends.
-        let offset = serial.wrapping_sub(self.first_serial.into());
-        if !is_reply || offset >= self.sent_at.len() as u64 {
+        if !is_reply {
             return;
         }
+        let Some(index) = self.message_index(serial) else { return };
 
-        let index = offset as usize;
         let began = self.sent_at[index];
         let verdict = requests.judge(read_op(index), outcome, began, record.at);
         let link = index % self.replies.len();
         self.replies[link].push(Reply { took: record.at.since(began), outcome, verdict });
+    }
+
+    /// Returns the index of this probe's message with a serial number, or `None` if the number
+    /// belongs to other traffic.
+    fn message_index(&self, serial: u64) -> Option<usize> {
+        let offset = serial.checked_sub(self.first_serial.into())?;
+        (offset < self.sent_at.len() as u64).then_some(offset as usize)
     }
 }
 

@@ -1,8 +1,8 @@
 //! The monitoring system: folds a run's trace into telemetry.
 //!
 //! It never reads a record about a fault, a dropped message or a process state. A node's own
-//! metrics and logs count only up to its last answered health check, or an unreachable node would
-//! report why it is unreachable.
+//! metrics and logs count only up to its last answered health check. Otherwise a partitioned node
+//! could tell the dashboard about the partition.
 //!
 //! [`Recorder::observe`] takes each trace record, and [`Recorder::tick`] samples the nodes once per
 //! *tick* of half a second. [`Recorder::telemetry`] then builds what the dashboard shows.
@@ -248,9 +248,11 @@ impl Recorder {
         calls.filter(move |call| call.callee == node && self.is_collected(call.caller, call.ended))
     }
 
-    /// Returns whether something that `source` recorded at `at` has reached the monitoring. A
-    /// node's records arrive with each answered health check. They also arrive when its process
-    /// starts, or a fast crash loop would look like crash-stop.
+    /// Returns whether something that `source` recorded at `at` has reached the monitoring.
+    ///
+    /// A node's records arrive with each answered health check, and whenever its process starts.
+    /// Without the second rule, a node that keeps crashing before it answers a check would have a
+    /// silent log, as after a crash-stop.
     fn is_collected(&self, source: Source, at: Instant) -> bool {
         let Source::Node(node) = source else { return true };
         let records = &self.nodes[node.0];
@@ -270,7 +272,8 @@ impl Recorder {
             return None;
         }
 
-        // Use a tick that every healthy node has reported, so that their logs can be compared.
+        // `behind` compares the nodes' logs, so their samples must be from the same tick. Some
+        // nodes may not have reported the current tick yet, so go back at least one.
         let tick = tick_of(records.last_seen.min(before(now, TICK)));
         let sample = records.samples.get(tick)?;
         let reporting_nodes = self.nodes.iter().filter(|other| tick_of(other.last_seen) >= tick);

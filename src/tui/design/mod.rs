@@ -80,6 +80,16 @@ impl Challenge {
         self.attempt.as_ref().is_some_and(|attempt| attempt.evaluation.design == self.design)
     }
 
+    /// Returns whether the learner has changed the design since the latest attempt.
+    fn is_changed_since_test(&self) -> bool {
+        self.attempt.is_some() && !self.is_tested()
+    }
+
+    /// Returns the latest attempt, if its verdict is not known yet.
+    fn undecided_attempt(&self) -> Option<&Attempt> {
+        if self.report.is_some() { None } else { self.attempt.as_ref() }
+    }
+
     /// Returns whether the learner has changed or tested the design.
     fn is_begun(&self) -> bool {
         self.attempts > 0 || self.design != self.brief.first_design()

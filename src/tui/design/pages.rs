@@ -217,7 +217,7 @@ fn footer<'a>(frame: &Frame<'a, '_>, challenge: &Challenge, is_wide: bool) -> Ve
         frame.main_key("Change the design")
     } else if challenge.attempt.is_none() {
         frame.main_key("Test the design")
-    } else if !challenge.is_tested() {
+    } else if challenge.is_changed_since_test() {
         frame.main_key("Test the changed design")
     } else if is_wide {
         // The results of this design are already on screen.

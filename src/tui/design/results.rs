@@ -22,8 +22,7 @@ const SCREEN_ROWS_PER_CHART_ROW: u16 = 16;
 
 /// Draws the table of attacks, with a progress bar while they are running.
 pub(super) fn attacks<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Vec<Row<'a>> {
-    // If the learner has edited the design since its test, say that the results are out of date.
-    let note = if challenge.attempt.is_some() && !challenge.is_tested() {
+    let note = if challenge.is_changed_since_test() {
         format!("on attempt {}, before your changes", challenge.attempts)
     } else {
         format!("{SEEDS} seeds each")
@@ -31,9 +30,7 @@ pub(super) fn attacks<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Vec<R
     let mut rows = vec![frame.heading("THE ATTACKS", &[&note], frame.width())];
     rows.extend(attack_table(frame, challenge));
 
-    if let Some(attempt) = &challenge.attempt
-        && challenge.report.is_none()
-    {
+    if let Some(attempt) = challenge.undecided_attempt() {
         let Progress { done, total } = attempt.evaluation.progress();
         let label = format!(" {done} of {total} runs");
         rows.push(frame.progress((done, total)).say(StyleRole::Text, label));

@@ -107,7 +107,7 @@ fn fitted_charts<'a>(
         1 => _ = charts.pop(),
         _ => charts.truncate(1),
     }
-    // Drop that heading too if it would push the controls off the screen.
+    // Drop the CLIENTS heading too if it would push the controls off the screen.
     if essential_rows + charts.len() > height {
         charts.clear();
     }
@@ -147,14 +147,15 @@ fn error_budget<'a>(frame: &Frame<'a, '_>, telemetry: &Telemetry) -> Row<'a> {
 
 /// Draws the logs and the learner's steps in `height` rows, starting at row `top`.
 fn draw_panels(frame: &mut Frame<'_, '_>, dashboard: &Dashboard, top: usize, height: usize) {
-    let logs_key = frame.hints.name(Command::Logs);
+    let key_name = frame.hints.name(Command::Logs);
+    let logs_key = if key_name.is_empty() { None } else { Some(key_name.as_str()) };
     // On a narrow screen, stack the panels. The steps come first, and the logs get what is left.
     if frame.width() < WIDE_FROM {
         let mut rows = Vec::new();
         if !dashboard.probe_results.is_empty() || !dashboard.actions.is_empty() {
-            rows = steps(frame, dashboard, height, &logs_key);
+            rows = steps(frame, dashboard, height, logs_key);
         }
-        rows.extend(logs(frame, dashboard, height.saturating_sub(rows.len()), &logs_key));
+        rows.extend(logs(frame, dashboard, height.saturating_sub(rows.len()), logs_key));
         frame.draw_rows(top, &rows);
         return;
     }
@@ -163,19 +164,19 @@ fn draw_panels(frame: &mut Frame<'_, '_>, dashboard: &Dashboard, top: usize, hei
     let whole = frame.area;
     let left_width = (whole.width * LOGS_WIDTH_TWENTIETHS / 20).min(LOGS_WIDTH_MAX);
     frame.area = Rect { width: left_width - PANEL_GAP, ..whole };
-    frame.draw_rows(top, &logs(frame, dashboard, height, &logs_key));
+    frame.draw_rows(top, &logs(frame, dashboard, height, logs_key));
     frame.area = Rect { x: whole.x + left_width, width: whole.width - left_width, ..whole };
-    frame.draw_rows(top, &steps(frame, dashboard, height, &logs_key));
+    frame.draw_rows(top, &steps(frame, dashboard, height, logs_key));
     frame.area = whole;
 }
 
 /// Returns a heading and the newest distinct log lines that fit in `height` rows, oldest first. The
-/// heading names the `key` that shows all, unless that is empty.
+/// heading names `logs_key`, the key that opens the full logs, if there is one.
 pub(super) fn logs<'a>(
     frame: &Frame<'a, '_>,
     dashboard: &Dashboard,
     height: usize,
-    key: &str,
+    logs_key: Option<&str>,
 ) -> Vec<Row<'a>> {
     if height < 2 {
         return Vec::new();
@@ -190,12 +191,12 @@ pub(super) fn logs<'a>(
         }
     }
 
-    let heading = if key.is_empty() {
-        frame.heading("LOGS", &["seconds since the page"], frame.width())
-    } else {
+    let heading = if let Some(key) = logs_key {
         let long = format!("seconds since the page; {key} shows all");
         let short = format!("{key} shows all");
         frame.heading("LOGS", &[&long, &short], frame.width())
+    } else {
+        frame.heading("LOGS", &["seconds since the page"], frame.width())
     };
     let mut rows = vec![heading];
     rows.extend(newest.iter().rev().map(|line| frame.log_row(&dashboard.telemetry, line)));
@@ -203,12 +204,12 @@ pub(super) fn logs<'a>(
 }
 
 /// Returns a heading and the newest probes and actions that fit in `height` rows, oldest first. The
-/// heading names the `key` that shows all, unless that is empty.
+/// heading may name `logs_key`, the key that opens the full logs and the list of all steps.
 pub(super) fn steps<'a>(
     frame: &Frame<'a, '_>,
     dashboard: &Dashboard,
     height: usize,
-    key: &str,
+    logs_key: Option<&str>,
 ) -> Vec<Row<'a>> {
     let steps = text::steps(dashboard);
     let mut rows = Vec::new();
@@ -226,13 +227,15 @@ pub(super) fn steps<'a>(
         rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.hints.hint(&UP_DOWN)));
     }
 
-    // Name the key if some steps are left out. Name it also if this panel has the full width,
-    // because it is then stacked above the logs and may have displaced them.
+    // A panel that has the full width is stacked above the logs, and may have displaced them.
     let is_full_width = frame.width() + MARGINS >= usize::from(frame.buf.area.width);
     let may_hide_something = shown < steps.len() || is_full_width;
-    let note = format!("{key} shows all, and the logs");
-    let notes: &[&str] = if may_hide_something && !key.is_empty() { &[&note] } else { &[] };
-    rows.insert(0, frame.heading("YOUR STEPS", notes, frame.width()));
+    let heading = if may_hide_something && let Some(key) = logs_key {
+        frame.heading("YOUR STEPS", &[&format!("{key} shows all, and the logs")], frame.width())
+    } else {
+        frame.heading("YOUR STEPS", &[], frame.width())
+    };
+    rows.insert(0, heading);
     rows.truncate(height);
     rows
 }

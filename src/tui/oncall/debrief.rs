@@ -49,7 +49,8 @@ enum Density {
     Roomy,
     /// Without the reasons for the recommended steps.
     Tight,
-    /// Without the evidence either, and without unknown causes if something is still broken.
+    /// Like `Tight`, but it only names the faults. If something is still broken, STILL OPEN lists
+    /// nothing else.
     Tightest,
 }
 
@@ -137,10 +138,12 @@ fn marks_page<'a>(
     let mut optional_position = sections.len();
     sections.push(match density {
         Density::Roomy => recommendation(frame, report),
-        _ => labelled(frame, "RECOMMENDED", GOOD_STYLE, &report.recommendation_sentence()),
+        Density::Tight | Density::Tightest => {
+            labelled(frame, "RECOMMENDED", GOOD_STYLE, &report.recommendation_sentence())
+        }
     });
 
-    // Give the table the rows that remain if a blank row follows every section but the last.
+    // The table of reruns gets the rows that the other sections and the gaps between them leave.
     let open_items = open_items(frame, report, density);
     let table_height = height.saturating_sub(spaced_height(&sections) + open_items.len() + 1);
     sections.push(rerun_table(frame, report, table_height));
@@ -153,11 +156,19 @@ fn marks_page<'a>(
         }
     }
 
-    if density == Density::Roomy {
-        return sections.join(&frame.row());
+    match density {
+        Density::Roomy => sections.join(&frame.row()),
+        Density::Tight | Density::Tightest => join_within(frame, sections, height),
     }
-    // There may be too few rows to separate all sections. Add a blank row after as many as
-    // possible, from the last but one upwards.
+}
+
+/// Joins sections, with as many blank rows between them as fit in `height` rows. The lowest gaps
+/// get theirs first.
+fn join_within<'a>(
+    frame: &Frame<'a, '_>,
+    mut sections: Vec<Vec<Row<'a>>>,
+    height: usize,
+) -> Vec<Row<'a>> {
     let spare_rows = height.saturating_sub(sections.iter().map(Vec::len).sum());
     for section in sections.iter_mut().rev().skip(1).take(spare_rows) {
         section.push(frame.row());
@@ -331,17 +342,22 @@ fn rerun_table<'a>(frame: &Frame<'a, '_>, report: &Report, height: usize) -> Vec
     rows
 }
 
-/// Chooses the responses that fit in `height` rows with a heading, by dropping lines from the
-/// bottom. The line for waiting is not dropped for height. The best response and the learner's,
-/// which are the lines with a tag, always stay.
+/// Chooses the responses that fit in `width` columns, and in `height` rows with a heading. The
+/// learner's response and the best one are always included.
 fn fitting_lines(report: &Report, width: usize, height: usize) -> Vec<&RerunLine> {
-    let mut lines: Vec<&RerunLine> = report.reruns.iter().collect();
-    // A long list of actions would leave no space for the figures of the rows that matter.
-    lines.retain(|line| !line.tag.is_empty() || line.label.width() + FIGURES_WIDTH <= width);
-    while lines.len() >= height
-        && let Some(last) =
-            lines.iter().rposition(|line| line.index != WAITING && line.tag.is_empty())
-    {
+    let mut lines = Vec::new();
+    for line in &report.reruns {
+        // One long label would widen its column, and leave no space for any row's figures.
+        let fits_width = line.label.width() + FIGURES_WIDTH <= width;
+        if fits_width || line.is_learners_or_best() {
+            lines.push(line);
+        }
+    }
+
+    // Drop lines from the bottom, but keep the one that shows the cost of doing nothing.
+    let is_essential = |line: &RerunLine| line.is_learners_or_best() || line.index == WAITING;
+    while lines.len() >= height {
+        let Some(last) = lines.iter().rposition(|line| !is_essential(line)) else { break };
         lines.remove(last);
     }
     lines

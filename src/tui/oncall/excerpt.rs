@@ -47,7 +47,7 @@ pub(crate) fn draw(
     frame.area = area;
 
     // No key opens the full logs in a lesson.
-    let logs_key = "";
+    let logs_key = None;
     let mut rows = Vec::new();
     for panel in panels {
         rows.extend(match panel {
