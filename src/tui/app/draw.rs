@@ -300,7 +300,7 @@ fn draw_panes(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer, hi
 fn inspected_target(lab: &Lab, selection: Selection) -> Selection {
     if selection == Selection::Nothing
         && lab.event.is_none()
-        && let Some(target) = lab.aimed()
+        && let Some(target) = lab.target_node()
         && Some(target) != lab.leader()
     {
         return Selection::Member(target);

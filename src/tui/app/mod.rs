@@ -12,11 +12,11 @@
 //! whether to exit. `keys` turns a key into a `Command`. `perform` offers that to the overlay or
 //! screen in front, and otherwise runs its definition from `commands`.
 //!
-//! A `Lab` is one simulated run with its view. An *exercise* is a lesson that controls such a run,
-//! an *incident* is the replay of a real outage, and a *board* is a full-screen page of reference,
-//! such as the tolerance table.
+//! `Front` lists what can be in front, from the home screen to a `Lab`, which is one simulated run
+//! with its view.
 
 mod accessors;
+mod arrow_keys;
 pub(crate) mod commands;
 pub mod controllers;
 pub mod draw;
@@ -67,7 +67,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             ends(state);
             keys::handle(state, key);
             controllers::drive_lesson::save_if_solved(state);
-            controllers::help_text::keep_layout(state);
+            controllers::help_text::cache_layout(state);
             true
         }
         Event::Resize(width, height) => {
@@ -159,7 +159,7 @@ fn refusal_message(state: &State, command: Command, reason: &str, is_second_heal
     // If the first press of the heal key left no faults, the second is unavailable. Report that as
     // a success rather than an error.
     if is_second_heal && let Some(lab) = &state.lab {
-        return lab.all_healed().to_owned();
+        return lab.all_healed_message().to_owned();
     }
     // This run has no fix to try, but another run of the same slide often shows the defence. Say
     // how to open that run.
@@ -200,7 +200,7 @@ fn offer_to_incident(state: &mut State, command: Command) -> bool {
     let size = state.screen_size();
     let Some(lab) = &mut state.lab else { return false };
     match incident::handle_action(lab, &state.theme, size, action) {
-        incident::Handled::No => controllers::open_explanation::handle_jump_key(state, action),
+        incident::Handled::No => controllers::explanation_jumps::handle_jump_key(state, action),
         incident::Handled::Yes(message) => {
             if let Some(message) = message {
                 state.say(message);
@@ -278,7 +278,7 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     advance(state, real_us, out_of_time);
     controllers::drive_lesson::save_if_solved(state);
-    controllers::help_text::keep_layout(state);
+    controllers::help_text::cache_layout(state);
 }
 
 fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
@@ -324,9 +324,9 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
         stop_remedy_search(lab);
     }
 
-    let was_exercise_running = lab.leading_exercise().is_some_and(LessonController::runs);
+    let was_exercise_running = lab.leading_exercise().is_some_and(LessonController::lets_time_run);
     lab.tick(real_us, out_of_time);
-    let is_exercise_running = lab.leading_exercise().is_some_and(LessonController::runs);
+    let is_exercise_running = lab.leading_exercise().is_some_and(LessonController::lets_time_run);
     // With reduced motion, do not animate the request that travels across an incident's map.
     if reduced_motion && let Some(player) = lab.incident.shown_mut() {
         player.trip_us = None;
@@ -337,17 +337,17 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
     }
 
     controllers::navigate_talk::pause_if_reached(state);
-    controllers::open_explanation::open_wanted_fix(state);
+    controllers::try_fix::open_wanted_fix(state);
 }
 
 /// Stops a running search for a fix. If it has tested every candidate, it is paused and keeps its
 /// results. Otherwise it is discarded.
 fn stop_remedy_search(lab: &mut Lab) {
-    if !lab.seeks_help() {
+    if !lab.is_searching_for_fix() {
         return;
     }
     match lab.remedy_search_mut() {
-        Some(search) if search.is_known() => search.pause(true),
+        Some(search) if search.has_tested_all_fixes() => search.pause(true),
         _ => lab.helps = None,
     }
 }

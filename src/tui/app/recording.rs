@@ -22,6 +22,7 @@ use crate::tui::input::action::TalkAction;
 use crate::tui::lab::Lab;
 use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::with_run_view;
+use crate::tui::talk::presenter::Presenter;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
@@ -179,10 +180,10 @@ impl Camera {
         // Start one stop early, to record the motion that leads to the first.
         let is_still = from == to;
         let start = if is_still { from } else { talk.before(from).unwrap_or(from) };
-        navigate_talk::stand(state, start);
+        navigate_talk::jump_to(state, start);
 
         // For each stop, record the motion that leads to it, and then hold its final picture.
-        // `stand` jumps to a stop, and `OPENS` is the title slide, to which no motion leads.
+        // `OPENS` is the title slide, to which no motion leads.
         for stop in talk.stops().filter(|stop| (from..=to).contains(stop)) {
             if !is_still && stop != TalkPosition::OPENS {
                 navigate_talk::perform(state, TalkAction::Next);
@@ -191,7 +192,7 @@ impl Camera {
                 sink(&self.frame(state), FRAME_US);
                 app::tick(state, FRAME_US, &mut || false);
             }
-            navigate_talk::stand(state, stop);
+            navigate_talk::jump_to(state, stop);
             sink(&self.frame(state), pause_us(&talk, stop));
         }
     }
@@ -229,14 +230,14 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     let mut state = talk_rehearsal::open(talk);
     let mut size = HANDOUT_SIZE;
 
-    let has_slides = state.presenter().is_some_and(|presenter| presenter.deck.is_some());
+    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
     if has_slides {
         if let Some(first_question) = talk.stops().find(|stop| stop.phase == Phase::Begins) {
-            navigate_talk::stand(&mut state, first_question);
+            navigate_talk::jump_to(&mut state, first_question);
         } else {
             size = WHOLE_RUN_HANDOUT_SIZE;
             if let Some(last_stop) = talk.stops().next_back() {
-                navigate_talk::stand(&mut state, last_stop);
+                navigate_talk::jump_to(&mut state, last_stop);
             }
         }
         if let Some(presenter) = state.presenter_mut()

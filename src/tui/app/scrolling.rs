@@ -132,7 +132,7 @@ pub(super) fn scroll_run(state: &mut State, rows: isize) {
 pub(super) fn select_row(state: &mut State, rows: isize) -> bool {
     let events = diagram_events(&state.drawn.hits);
     let Some(lab) = state.shown_lab() else { return false };
-    if !lab.shows_rows() || events.is_empty() {
+    if !lab.shows_sequence_diagram() || events.is_empty() {
         return false;
     }
 

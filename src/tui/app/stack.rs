@@ -226,8 +226,7 @@ impl State {
                 Request::Glossary(text) => {
                     self.cover(Overlay::Glossary(GlossaryOverlay::of_text(&text)));
                 }
-                // Make the home screen rebuild its list, which shows saved progress.
-                Request::Saved => self.home.listed = None,
+                Request::Saved => self.home.mark_outdated(),
                 Request::Practise(lesson) => drive_lesson::practise(self, &lesson),
                 Request::PracticeList => open_home_selection::show_practice(self),
                 Request::Path(stop) => short_path::open(self, stop),

@@ -237,7 +237,7 @@ impl State {
             Start::Talk(presenter) => {
                 let stop = presenter.stop;
                 self.show = Some(presenter);
-                controllers::navigate_talk::stand(self, stop);
+                controllers::navigate_talk::jump_to(self, stop);
             }
             Start::Lesson(name) => controllers::drive_lesson::open(self, &name),
             Start::Incident { incident, run } => {
@@ -294,7 +294,7 @@ impl State {
             lab.skip_to_first_response();
         }
         // Pause a scripted run before its first action.
-        lab.cue_script();
+        lab.skip_script_setup();
 
         self.make_way_for_run();
         self.lab = Some(Box::new(lab));
@@ -369,7 +369,7 @@ impl State {
         self.shown_lab_ref().is_some_and(Lab::is_busy)
             || self.screen().is_some_and(Screen::is_playing)
             || self.is_showcase_playing()
-            || self.presenter().is_some_and(|presenter| presenter.played_us.is_some())
+            || self.presenter().is_some_and(Presenter::is_animating)
     }
 
     fn is_showcase_playing(&self) -> bool {

@@ -9,9 +9,7 @@
 //! `try_things` at each pause of the second pass.
 //!
 //! A talk consists of steps (`beats`). A *stop* is a position at which it pauses: the title, the
-//! start of a step (`Phase::Begins`), or its end (`Phase::Stands`). A *headline* is a run's status,
-//! such as `NO LEADER`, and a step's `shows` is the headline that it expects. A talk has either
-//! slides (a `deck`) or, in the older format, a caption for each step over the run's own screen.
+//! start of a step (`Phase::Begins`), or its end (`Phase::Stands`).
 
 use std::collections::BTreeMap;
 
@@ -201,10 +199,9 @@ fn play_to_stop(state: &mut State, frame_us: u64) {
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
 fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
     let (Some(presenter), Some(lab)) = (state.presenter(), &state.lab) else { return false };
-    let is_moving = lab.running || presenter.played_us.is_some();
+    let is_moving = lab.running || presenter.is_animating();
     let is_covered = presenter.is_blank || state.has_overlay();
-    // `has_put` checks that the run still follows the talk's script.
-    presenter.stop == stop && !is_moving && !is_covered && presenter.has_put(lab)
+    presenter.stop == stop && !is_moving && !is_covered && presenter.is_on_script(lab)
 }
 
 fn press(state: &mut State, key: Code) {
@@ -379,7 +376,8 @@ fn layout_warnings(report: &FigureReport, screen_text: &str) -> Vec<String> {
     warnings
 }
 
-/// Lists what a step of an older talk gets wrong or cannot show.
+/// Lists what a step gets wrong or cannot show, in a talk of the older format. Such a talk has no
+/// slides, but a caption for each step over the run's own screen.
 fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     let headline = &shown.verdict;
@@ -436,7 +434,7 @@ fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     }
 
     let mut state = open(talk);
-    let has_slides = state.presenter().is_some_and(|presenter| presenter.deck.is_some());
+    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
     if has_slides {
         problems.extend(check_slides(&mut state, talk));
         problems.dedup();
@@ -450,7 +448,7 @@ fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
 fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for stop in talk.stops() {
-        controllers::navigate_talk::stand(state, stop);
+        controllers::navigate_talk::jump_to(state, stop);
         for problem in check_slide(state, stop).unwrap_or_default() {
             problems.push(problem.at(&talk.beats[stop.beat].name));
         }

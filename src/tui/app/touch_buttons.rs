@@ -168,7 +168,7 @@ fn exercise_buttons(state: &State, lab: &Lab, exercise: &LessonController) -> Ve
     if controllers::drive_lesson::hidden_rows(state) > 0 {
         buttons.extend(fixed_buttons(&SCROLL_BUTTONS));
     }
-    if !exercise.waits() {
+    if !exercise.awaits_answer() {
         buttons.extend(run_buttons(state, lab));
     }
     buttons

@@ -47,7 +47,7 @@ impl LessonScreen {
         if self.player.meter.has_stopped() {
             return Vec::new();
         }
-        match (context.options.keep)(&self.name, &self.lesson().progress) {
+        match context.options.save_progress(&self.name, &self.lesson().progress) {
             Ok(()) => vec![Request::Saved],
             Err(error) => vec![Request::Notify(error), Request::Saved],
         }

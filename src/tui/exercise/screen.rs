@@ -409,7 +409,7 @@ fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
     let mut hints = Vec::new();
     let may_inject = lesson.locked().is_none();
     if may_inject {
-        let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
+        let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
         hints.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
         hints.extend(action_hint(context, Action::Heal, "heal"));
     }

@@ -76,7 +76,7 @@ pub(super) fn draw(
     let mut canvas = Canvas { buf, theme: context.theme, area };
     // The course's first task shows an animation, as a lesson does, in place of the lab's overview.
     // Its text goes directly beneath that picture.
-    let has_animation = !attempt.frames.is_empty();
+    let has_animation = attempt.uses_frames();
     if has_animation {
         let picture = draw_frames(lesson, attempt, above_text, &mut canvas);
         canvas.area = area;
@@ -241,7 +241,7 @@ pub(super) fn key_hints(
 
     let may_inject = lesson.locked().is_none();
     if may_inject && lab.scene.nodes.len() > 1 {
-        let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
+        let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
         let label = context.theme.tell(format!("target{target}")).into_owned();
         needed.push((context.hints().hint(&LEFT_RIGHT), label));
     }

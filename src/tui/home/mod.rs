@@ -82,6 +82,11 @@ pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
 }
 
 impl Home {
+    /// Makes the entries be listed again before the next frame, for example to show new progress.
+    pub(crate) fn mark_outdated(&mut self) {
+        self.listed = None;
+    }
+
     /// Returns whether one of the lists is open.
     pub(crate) const fn is_in_list(&self) -> bool {
         self.selected >= TOP_ENTRIES

@@ -107,7 +107,7 @@ impl<'a> Banner<'a> {
         let clock = styled_rows(big_clock(&time, size), StyleRole::Muted, theme);
 
         let indicators_width = (label_width(view.incident) + state_columns(view)) as u16;
-        if view.baseline.is_none() && letters_width(run, size) + indicators_width + GAP <= width {
+        if !view.is_what_if() && letters_width(run, size) + indicators_width + GAP <= width {
             let indicators = stacked_indicators(view, theme);
             let indicator_column = Some(headline_width(run, size) + GAP);
             return Banner { headline, clock, indicators, indicator_column };
@@ -123,7 +123,7 @@ impl<'a> Banner<'a> {
     /// Leaves out the indicators. A plain-text headline is part of their first row, so that row
     /// stays.
     pub fn without_indicators(mut self, view: &View<'_>) -> Banner<'a> {
-        let first_row_has_headline = self.headline.is_empty() && view.baseline.is_none();
+        let first_row_has_headline = self.headline.is_empty() && !view.is_what_if();
         if first_row_has_headline {
             self.indicators.truncate(1);
         } else {

@@ -41,13 +41,13 @@ pub(super) struct Curves<'a> {
     /// The real incident, if the measurements are those of a what-if.
     baseline: Option<&'a IncidentRun>,
     /// The samples at which steps occur, in order.
-    stops: &'a [usize],
+    step_times: &'a [usize],
 }
 
 impl View<'_> {
     pub(super) fn curves(&self) -> Curves<'_> {
         let baseline = self.baseline.as_ref().map(|baseline| &baseline.run);
-        Curves { measurements: &self.measurements, baseline, stops: &self.stops }
+        Curves { measurements: &self.measurements, baseline, step_times: &self.step_times }
     }
 }
 
@@ -58,8 +58,8 @@ pub(in crate::tui) fn draw_history(
     area: Rect,
     buf: &mut Buffer,
 ) -> u16 {
-    let stops: Vec<usize> = step_samples(&run.incident.actual_run()).into_iter().collect();
-    draw(&Curves { measurements: run, baseline: None, stops: &stops }, theme, area, buf)
+    let step_times: Vec<usize> = step_samples(&run.incident.actual_run()).into_iter().collect();
+    draw(&Curves { measurements: run, baseline: None, step_times: &step_times }, theme, area, buf)
 }
 
 /// One curve of the chart: an indicator's values over time, in the real incident or in an altered
@@ -160,7 +160,7 @@ fn heading<'a>(
 ) -> Row<'a> {
     let incident = curves.measurements.incident;
     let has_points = all_series.iter().any(|series| !series.published_points().is_empty());
-    let is_uneven = !curves.stops.is_empty() || !incident.clock.then.is_empty();
+    let is_uneven = !curves.step_times.is_empty() || !incident.clock.then.is_empty();
     let legend: &[&str] = match (has_points, is_uneven) {
         (true, true) => &["● published  uneven time axis"],
         (true, false) => &["● published"],
@@ -212,8 +212,8 @@ struct Scale {
 
 /// Returns the relative width of a sample on the time axis: 1, or less in a long interval between
 /// two steps. The total width of such an interval grows only with the square root of its length.
-fn sample_weight(sample: usize, stops: &[usize], last_sample: usize) -> f64 {
-    let (passed, to_come) = stops.split_at(stops.partition_point(|&stop| stop <= sample));
+fn sample_weight(sample: usize, step_times: &[usize], last_sample: usize) -> f64 {
+    let (passed, to_come) = step_times.split_at(step_times.partition_point(|&step| step <= sample));
     let interval_start = passed.last().copied().unwrap_or(0);
     let interval_end = to_come.first().copied().unwrap_or(last_sample + 1);
     libm::sqrt(UNCOMPRESSED_SAMPLES_MAX / (interval_end - interval_start) as f64).min(1.0)
@@ -222,7 +222,7 @@ fn sample_weight(sample: usize, stops: &[usize], last_sample: usize) -> f64 {
 impl Scale {
     fn new(curves: &Curves<'_>, x: u16, width: u16) -> Scale {
         let last = curves.measurements.incident.last_sample();
-        let weight = |sample| sample_weight(sample, curves.stops, last);
+        let weight = |sample| sample_weight(sample, curves.step_times, last);
         let total: f64 = (0..=last).map(weight).sum();
 
         let mut starts = Vec::with_capacity(last + 1);
@@ -325,9 +325,9 @@ fn draw_time_axis(curves: &Curves<'_>, scale: &Scale, theme: &Theme, area: Rect,
 fn labelled_samples(curves: &Curves<'_>, last: usize) -> Vec<usize> {
     let clock = &curves.measurements.incident.clock;
     let mut samples = vec![0, last];
-    samples.extend_from_slice(curves.stops);
+    samples.extend_from_slice(curves.step_times);
     samples.extend(clock.scale_changes().filter(|&at| at < last));
-    if curves.stops.is_empty() {
+    if curves.step_times.is_empty() {
         samples.extend((1..last).filter(|&at| clock.time(at).is_full_hour()));
     }
     samples

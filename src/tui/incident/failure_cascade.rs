@@ -2,8 +2,8 @@
 //! that has happened so far, and a caption for the selected one.
 //!
 //! The columns are time, failure class, role (fault, error or failure), text and source. The code
-//! calls an event a `Step`. If `view.baseline` is set, the run on screen is a what-if (a run with
-//! changes), and the last column has the event's time in the unchanged baseline instead.
+//! calls an event a `Step`. If the run on screen is a what-if (a run with changes), the last column
+//! has the event's time in the unchanged baseline instead.
 
 use unicode_width::UnicodeWidthStr;
 
@@ -68,7 +68,7 @@ fn cells(view: &View<'_>, index: usize, detail: DetailLevel) -> [String; COLUMNS
     let run = &view.measurements;
     let step = view.incident.step(index);
     // A what-if's times are all simulated, so they need no `~` to mark them as such.
-    let time = if view.baseline.is_some() { run.plain_time(index) } else { run.time_label(index) };
+    let time = if view.is_what_if() { run.plain_time(index) } else { run.time_label(index) };
     // An event of the recovery has no class or role, and shows `recovery` in the class column.
     let class = if step.role.is_some() { step.class_title() } else { step.role_title() };
     let role = match step.role {
@@ -110,7 +110,7 @@ fn time_in_baseline(baseline: &IncidentRun, index: usize) -> String {
 /// Returns the column widths of the table of the incident's events. They also allow for events that
 /// have not happened yet, so that the columns do not move during the replay.
 fn column_widths(view: &View<'_>, detail: DetailLevel) -> [usize; COLUMNS] {
-    let is_what_if = view.baseline.is_some();
+    let is_what_if = view.is_what_if();
     let mut widths = [0; COLUMNS];
     widths[TIME] = view.incident.time_width();
     if is_what_if && detail.source != Source::None {
@@ -306,7 +306,7 @@ pub(super) fn caption<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
 /// shown, adds a prefix to say that the text describes the real incident.
 pub(super) fn details(view: &View<'_>, index: usize) -> String {
     let step = view.incident.step(index);
-    if view.baseline.is_some() && !step.only_in_what_ifs {
+    if view.is_what_if() && !step.only_in_what_ifs {
         format!("In the baseline: {}", step.details)
     } else {
         step.details.clone()

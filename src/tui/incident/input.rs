@@ -1,9 +1,8 @@
 //! Handles user actions, such as seeking or opening a page, in the incident view.
 //!
-//! The view plays a real outage as a *story*, one sentence at a time. It has a list of *steps* (the
-//! outage's events), several pages of text, and a menu of *what-ifs*, which are changes to the
-//! unchanged *baseline* run. An action goes to the first of these that takes it: the story, the
-//! menu, the pages, and the playback controls.
+//! The view plays a real outage as a story, one sentence at a time. It also has pages of text, and
+//! a menu of *what-ifs*, which are changes with which to rerun the outage. An action goes to the
+//! first of these that takes it: the story, the menu, the pages, and the playback controls.
 //!
 //! The view reuses the lab's actions. `Open` is Enter, `Run` plays or pauses, and `Class` is a
 //! digit key, which normally injects a fault. In the menu, `Run` and `Class` tick an entry.
@@ -49,7 +48,7 @@ const fn needs_session(action: Action) -> bool {
 
 /// What the view shows at the moment of an action.
 struct Snapshot {
-    /// The indices of the listed steps, in chronological order.
+    /// The indices of the listed steps (the outage's events), in chronological order.
     steps: Vec<usize>,
     selected_step: Option<usize>,
     /// How many rows of the open text page do not fit on the screen.
@@ -114,7 +113,7 @@ fn refusal(
         Action::Compare | Action::Remedy if player.incident.what_ifs.is_empty() => {
             Some("This outage has no what-ifs.")
         }
-        Action::Class(_) if !player.compared_what_ifs.is_empty() => {
+        Action::Class(_) if player.compares_what_ifs() => {
             Some("Go back to the baseline to inject a fault.")
         }
         _ => None,
@@ -138,7 +137,7 @@ fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Han
         Action::Back if !matches!(player.page, Page::Cascade | Page::Summary) => {
             player.open(Page::Cascade);
         }
-        Action::Back if !player.compared_what_ifs.is_empty() => {
+        Action::Back if player.compares_what_ifs() => {
             player.compare(Vec::new());
             start_seek(lab, SeekTarget::Sample(lab.shown_sample()));
         }
@@ -233,8 +232,7 @@ const fn is_menu_action(action: Action) -> bool {
     )
 }
 
-/// Handles an action in the menu of alternative scenarios (what-ifs). Returns a message for the
-/// user, if there is one.
+/// Handles an action in the menu of what-ifs. Returns a message for the user, if there is one.
 fn handle_menu_action(lab: &mut Lab, action: Action) -> Option<String> {
     let player = lab.incident.shown_mut()?;
     let WhatIfMenu { cursor, ticked } = &mut player.menu;

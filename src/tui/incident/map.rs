@@ -8,7 +8,7 @@
 //!     ╰─ request ──────────────────╳ timed out
 //! ```
 //!
-//! Each of the two lines is a *lane*. The incident file gives a lane its `Fate`: the element at
+//! Each of the two lines is a *lane*. The incident file gives a lane its outcome: the element at
 //! which it ends, whether it succeeds, and the text to show. One animation is a *trip*: the lookup,
 //! if there is one, goes there and back, and then the request does.
 
@@ -18,7 +18,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::skip_rows;
 use super::system_diagram::{Highlight, SystemDiagram};
-use crate::incidents::{Fate, IncidentRun, TRIP_US};
+use crate::incidents::{Fate as Outcome, IncidentRun, TRIP_US};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -49,7 +49,7 @@ pub(in crate::tui) struct Map<'a> {
 struct Lane<'a> {
     name: &'static str,
     corner: &'static str,
-    fate: &'a Fate,
+    outcome: &'a Outcome,
     /// From 0 to `ROUND_TRIP`.
     progress: u16,
 }
@@ -57,7 +57,7 @@ struct Lane<'a> {
 impl Lane<'_> {
     /// Draws the lane between two columns.
     fn draw(&self, from: u16, to: u16, y: u16, canvas: &mut Canvas<'_>) {
-        let Lane { name, corner, fate, progress } = *self;
+        let Lane { name, corner, outcome, progress } = *self;
         let column_at =
             |percent: u16| from + (u32::from(to - from) * u32::from(percent) / 100) as u16;
 
@@ -77,18 +77,18 @@ impl Lane<'_> {
         }
 
         // The outcome goes right of the mark, unless it fits only on the left.
-        let style = if fate.succeeds { StyleRole::Contained } else { StyleRole::Failure };
-        let text_width = fate.says.width() as u16 + 2;
+        let style = if outcome.succeeds { StyleRole::Contained } else { StyleRole::Failure };
+        let text_width = outcome.says.width() as u16 + 2;
         let is_text_on_left =
             to + text_width > canvas.area.right() && first_free + text_width <= to;
         let text_x = if is_text_on_left { to - text_width } else { to + 1 };
-        canvas.put(text_x, y, &format!(" {} ", fate.says), style);
-        canvas.put(to, y, if fate.succeeds { "✓" } else { "╳" }, style);
+        canvas.put(text_x, y, &format!(" {} ", outcome.says), style);
+        canvas.put(to, y, if outcome.succeeds { "✓" } else { "╳" }, style);
 
         // The response travels back, and is hidden while it would cover a text.
         let response_x = column_at(ROUND_TRIP - progress);
         let line_end = if is_text_on_left { text_x } else { to };
-        if fate.succeeds && (first_free..line_end).contains(&response_x) {
+        if outcome.succeeds && (first_free..line_end).contains(&response_x) {
             canvas.put(response_x, y, "●", style);
         }
     }
@@ -123,15 +123,15 @@ impl<'a> Map<'a> {
 
     /// Lists the lookup, and the request unless that has yet to be sent.
     fn lanes(&self, diagram: &SystemDiagram<'_>) -> Vec<Lane<'a>> {
-        let lookup = self.lookup_fate(diagram);
+        let lookup = self.lookup_outcome(diagram);
         let request = self.request_lane(lookup, diagram);
 
         let mut lanes = Vec::new();
-        if let Some(fate) = lookup
+        if let Some(outcome) = lookup
             && let Some(progress) = self.progress(0, LOOKUP_US)
         {
             let corner = if request.is_some() { "├" } else { "╰" };
-            lanes.push(Lane { name: "lookup", corner, fate, progress });
+            lanes.push(Lane { name: "lookup", corner, outcome, progress });
         }
         if let Some(lane) = request {
             lanes.push(lane);
@@ -139,39 +139,47 @@ impl<'a> Map<'a> {
         lanes
     }
 
-    /// Returns the lookup's current fate. A partial map shows no lookup unless it has every box at
-    /// which a lookup can end.
-    fn lookup_fate(&self, diagram: &SystemDiagram<'_>) -> Option<&'a Fate> {
+    /// Returns the lookup's current outcome. A partial map shows no lookup unless it has every box
+    /// at which a lookup can end.
+    fn lookup_outcome(&self, diagram: &SystemDiagram<'_>) -> Option<&'a Outcome> {
         let incident = self.run.incident;
-        let fate = self.current_fate(&incident.lookup, diagram)?;
+        let outcome = self.current_outcome(&incident.lookup, diagram)?;
         let has_every_end = incident
             .map
             .iter()
             .filter(|element| element.is_place())
             .filter(|place| incident.lookup.iter().any(|lookup| lookup.ends_at == place.label()))
             .all(|place| diagram.middle_of(place.label()).is_some());
-        has_every_end.then_some(fate)
+        has_every_end.then_some(outcome)
     }
 
     /// The request is sent once its lookup, if it has one, has succeeded.
-    fn request_lane(&self, lookup: Option<&Fate>, diagram: &SystemDiagram<'_>) -> Option<Lane<'a>> {
-        if self.only_lookup || lookup.is_some_and(|fate| !fate.succeeds) {
+    fn request_lane(
+        &self,
+        lookup: Option<&Outcome>,
+        diagram: &SystemDiagram<'_>,
+    ) -> Option<Lane<'a>> {
+        if self.only_lookup || lookup.is_some_and(|outcome| !outcome.succeeds) {
             return None;
         }
         let start_us = if lookup.is_some() { LOOKUP_US } else { 0 };
         Some(Lane {
             name: if lookup.is_some() { "request" } else { "one request" },
             corner: "╰",
-            fate: self.current_fate(&self.run.incident.request, diagram)?,
+            outcome: self.current_outcome(&self.run.incident.request, diagram)?,
             progress: self.progress(start_us, TRIP_US)?,
         })
     }
 
-    /// Returns the fate that applies now, if it has a text and ends on the diagram.
-    fn current_fate(&self, fates: &'a [Fate], diagram: &SystemDiagram<'_>) -> Option<&'a Fate> {
-        let fate = fates.iter().find(|fate| self.run.holds_now(&fate.when))?;
-        let is_drawn = !fate.says.is_empty() && diagram.middle_of(&fate.ends_at).is_some();
-        is_drawn.then_some(fate)
+    /// Returns the outcome that applies now, if it has a text and ends on the diagram.
+    fn current_outcome(
+        &self,
+        outcomes: &'a [Outcome],
+        diagram: &SystemDiagram<'_>,
+    ) -> Option<&'a Outcome> {
+        let outcome = outcomes.iter().find(|outcome| self.run.holds_now(&outcome.when))?;
+        let is_drawn = !outcome.says.is_empty() && diagram.middle_of(&outcome.ends_at).is_some();
+        is_drawn.then_some(outcome)
     }
 
     /// Returns the progress of a lane that plays from `start_us` to `end_us` of the trip, or `None`
@@ -187,7 +195,7 @@ impl<'a> Map<'a> {
     pub fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let mut diagram = self.diagram(theme, area.width);
         if let Some(subjects) = self.subjects {
-            diagram.keep_below_for(subjects);
+            diagram.keep_strips_mentioning(subjects);
         }
         let (map_area, _) = split_top(area, diagram.height() + self.lane_rows());
         diagram.draw(map_area, buf);
@@ -198,7 +206,7 @@ impl<'a> Map<'a> {
         let (lane_area, _) = split_top(skip_rows(map_area, diagram.top_height()), self.lane_rows());
         let mut canvas = Canvas { buf, theme, area: lane_area };
         for (lane, y) in self.lanes(&diagram).iter().zip(lane_area.y..) {
-            if let Some(to) = diagram.middle_of(&lane.fate.ends_at) {
+            if let Some(to) = diagram.middle_of(&lane.outcome.ends_at) {
                 lane.draw(lane_area.x + from, lane_area.x + to, y, &mut canvas);
             }
         }

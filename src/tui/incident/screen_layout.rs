@@ -1,10 +1,8 @@
 //! Gathers what the incident view shows, and divides the screen among its parts.
 //!
-//! The view replays a real outage. Its events are *steps*, and the *cascade* is their list. The
-//! *baseline* is the unchanged run, and a *what-if* is a run with changes. Lessons and talks
-//! (prepared presentations) use the view too. `draw` puts one of three bodies between the header
-//! and the footer: a page of text, the *story* (one sentence at a time), or the `Layout` defined
-//! here:
+//! The view replays a real outage. `draw` puts one of three bodies between the header and the
+//! footer: a page of text, the story (one sentence at a time), or the `Layout` defined here. That
+//! layout lists the outage's events (`Step`s) as a *cascade* from fault to failure:
 //!
 //! ```text
 //! header     title and time
@@ -12,7 +10,7 @@
 //! diagram    boxes and links
 //! text       the cascade and a caption, or the result and figures
 //! chart
-//! text       the cascade, in a what-if
+//! text       the cascade, if the run has changes
 //! footer     a talk's caption, a notice and key hints
 //! ```
 
@@ -68,7 +66,7 @@ pub(super) struct View<'a> {
     pub user_faults: Vec<UserFault>,
     /// The samples of all steps, including those to come, for the chart's time axis. A run's steps
     /// are added only once that whole run is known.
-    pub stops: Vec<usize>,
+    pub step_times: Vec<usize>,
     /// Whether a talk's question is open, whose answer the system's status could give away.
     pub hides_status: bool,
 }
@@ -89,8 +87,8 @@ impl Baseline {
 
 /// Describes how the run on screen differs from the real incident, if it does.
 fn describe_change(player: &IncidentPlayer, session: &Session) -> Option<String> {
-    let shows_user_commands = player.compared_what_ifs.is_empty() && !session.commands().is_empty();
-    if !shows_user_commands {
+    // The rerun of a what-if does not include the user's commands.
+    if player.compares_what_ifs() || session.commands().is_empty() {
         return player.settings();
     }
     match player.settings() {
@@ -110,21 +108,21 @@ impl<'a> View<'a> {
         let known_run = player.known_run(lab.session());
         let now = lab.shown_sample().min(known_run.current_sample());
 
-        let mut stops = BTreeSet::new();
+        let mut step_times = BTreeSet::new();
         if known_run.is_over() {
-            stops.extend(step_samples(&known_run));
+            step_times.extend(step_samples(&known_run));
         }
         let mut baseline = None;
         if let Some(change) = describe_change(player, lab.session()) {
             let actual_run = incident.actual_run();
             if actual_run.is_over() {
-                stops.extend(step_samples(&actual_run));
+                step_times.extend(step_samples(&actual_run));
             }
             baseline = Some(Baseline { change, run: actual_run.until(now) });
         }
 
         let user_faults =
-            if player.compared_what_ifs.is_empty() { user_faults::list(lab) } else { Vec::new() };
+            if player.compares_what_ifs() { Vec::new() } else { user_faults::list(lab) };
         // The story reveals steps one at a time. Otherwise, every step that has occurred is shown.
         let is_story = lab.user_controls_time() && user_faults.is_empty();
         let steps_told = if is_story { player.playhead.steps_told } else { usize::MAX };
@@ -135,9 +133,15 @@ impl<'a> View<'a> {
             measurements: known_run.told_up_to(steps_told).until(now),
             baseline,
             user_faults,
-            stops: stops.into_iter().collect(),
+            step_times: step_times.into_iter().collect(),
             hides_status: false,
         }
+    }
+
+    /// Returns whether the run on screen is a *what-if*: a run with changes, which is compared with
+    /// the real incident.
+    pub const fn is_what_if(&self) -> bool {
+        self.baseline.is_some()
     }
 
     /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
@@ -256,10 +260,11 @@ pub(in crate::tui) fn draw(
     banner::draw_header(&view, &controls.time, theme, header, buf);
 
     let text_page = text_pages::rows(&view, theme, area.width);
+    let shows_text_page = !text_page.is_empty();
     let footer = footer(&view, controls, theme, area.width);
     let key_rows = u16::from(!footer.is_empty());
     let mut bottom_rows =
-        if text_page.is_empty() { talk_caption(controls, theme, area.width) } else { Vec::new() };
+        if shows_text_page { Vec::new() } else { talk_caption(controls, theme, area.width) };
     if view.hides_status {
         // The prompt for the votes covers the keys and the rows above them.
         bottom_rows.extend(vec![Row::new(theme); VOTE_PROMPT_ROWS - 1]);
@@ -268,7 +273,7 @@ pub(in crate::tui) fn draw(
     let (body, bottom) = split_bottom(below_header, bottom_rows.len() as u16);
     draw_rows(&bottom_rows, bottom, buf);
 
-    if !text_page.is_empty() {
+    if shows_text_page {
         draw_text_page(&text_page, player, controls, body, &mut Canvas { buf, theme, area });
     } else if story_page::is_shown(&view, below_header) {
         story_page::draw(&view, theme, below_header.height.saturating_sub(key_rows), body, buf);
@@ -347,7 +352,7 @@ fn closing_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
         return None;
     }
 
-    Some(if view.baseline.is_some() {
+    Some(if view.is_what_if() {
         format!("What else would have helped? Press {what_if_key} for another what-if.")
     } else if view.incident.retold_by.is_some() && !account_key.is_empty() {
         format!(
@@ -472,9 +477,8 @@ impl<'a> Layout<'a> {
             return PageText::above_chart([result, figures].concat());
         }
 
-        let is_about_what_if = view.baseline.is_some()
-            && view.player.selected.is_none()
-            && view.user_faults.is_empty();
+        let is_about_what_if =
+            view.is_what_if() && view.player.selected.is_none() && view.user_faults.is_empty();
         if is_about_what_if { self.what_if_text(budget) } else { self.cascade_text(budget) }
     }
 

@@ -4,9 +4,8 @@
 //! label, the map (the system diagram), the failure classes so far, and a chart. On the last page,
 //! a table of the steps and the conclusions replace the sentence, the map and the classes.
 //!
-//! A *step* is an event of the outage, and a `Line` identifies a sentence. The *baseline* is the
-//! unchanged run. `view.baseline` is set only if the run on screen is a *what-if*, a run with
-//! changes.
+//! A `Step` is an event of the outage, and a `Line` identifies a sentence. The run on screen is
+//! either the unchanged *baseline*, or a *what-if* with changes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
@@ -76,7 +75,7 @@ fn label<'a>(view: &View<'_>, run: &IncidentRun, line: Line, theme: &'a Theme) -
 
     let (style, kind, note) = match line {
         Line::Opening => match &incident.opening {
-            Some(opening) if view.baseline.is_none() => {
+            Some(opening) if !view.is_what_if() => {
                 (StyleRole::Accent, "AT STAKE".to_owned(), format!("source: {}", opening.by))
             }
             _ => return row,
@@ -87,11 +86,8 @@ fn label<'a>(view: &View<'_>, run: &IncidentRun, line: Line, theme: &'a Theme) -
         Line::Tour(_) => (StyleRole::Accent, "HOW IT WORKS".to_owned(), String::new()),
         Line::Step(index) => {
             let step = incident.step(index);
-            let note = if view.baseline.is_some() {
-                run.plain_time(index)
-            } else {
-                provenance(run, index)
-            };
+            let note =
+                if view.is_what_if() { run.plain_time(index) } else { provenance(run, index) };
             (role_style(step), role_and_class(step), note)
         }
         Line::Meanwhile(index, _) => {
@@ -166,12 +162,12 @@ impl<'a> Block<'a> {
 fn story_blocks<'a>(view: &'a View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a>> {
     let session = view.lab.session();
     let run = view.player.known_run(session);
-    let line = view.player.playhead.line(&run, view.player.is_whole(session));
+    let line = view.player.playhead.line(&run, view.player.tells_full_sentences(session));
 
     let mut blocks =
         vec![sentence_block(view, &run, line, theme, width), Block::Map(map(view, line))];
     // A what-if needs the rows for its second pair of curves.
-    if view.baseline.is_none() {
+    if !view.is_what_if() {
         let so_far = class_trail(view, &view.visible_events(), theme, width);
         let final_height = class_trail(view, &run.timeline(), theme, width).len();
         blocks.push(Block::padded(so_far, final_height, theme));
@@ -188,7 +184,7 @@ fn sentence_block<'a>(
     width: u16,
 ) -> Block<'a> {
     // Only the narrated story has the file's full sentences and its tour of the system.
-    let is_narrated = view.player.is_whole(view.lab.session());
+    let is_narrated = view.player.tells_full_sentences(view.lab.session());
     let rows_of = |line| match run.sentence(line, is_narrated) {
         Some(text) => paragraph(theme, StyleRole::Title, text, width),
         None => paragraph(theme, StyleRole::Title, &view.player.opening(), width),
@@ -269,7 +265,7 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
 
     // The blocks get their rows first, then the smallest chart, and then the banner.
     let rows_for_chart = if is_over { ROWS_FOR_LAST_CHART } else { ROWS_FOR_CHART };
-    let has_chart = view.baseline.is_some() || height >= block_rows + rows_for_chart;
+    let has_chart = view.is_what_if() || height >= block_rows + rows_for_chart;
     // The extra row is for the chart's heading.
     let chart_rows_min = if has_chart { chart::min_height(&view.curves()) + 1 } else { 0 };
     let mut spare_rows = height.saturating_sub(block_rows + chart_rows_min);

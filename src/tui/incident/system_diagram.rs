@@ -281,7 +281,7 @@ impl<'a> SystemDiagram<'a> {
     }
 
     /// Removes the rows below the boxes, unless one of them shows a text of `wanted`.
-    pub fn keep_below_for(&mut self, wanted: &[&str]) {
+    pub fn keep_strips_mentioning(&mut self, wanted: &[&str]) {
         let is_wanted = self.below.iter().any(|row| wanted.iter().any(|text| row.contains(text)));
         if !is_wanted {
             self.below.clear();

@@ -1,11 +1,9 @@
-//! The incident view's text pages: the explanation of one event, the menu of alternative scenarios
-//! (what-ifs), another author's description of the incident, its sources and its key figures.
+//! The incident view's text pages: the explanation of one event (a `Step`), the menu of what-ifs,
+//! another author's account of the incident, its sources and its key figures.
 //!
-//! `rows` lays out the open page, and each `add_*` function appends a page or a section to a
-//! `PageBuilder`. A *step* is an event of the incident, and a *figure* is a summary statistic of a
-//! run. The *baseline* is the unchanged run, and `view.baseline` is set only while a what-if is on
-//! screen. The other author's description is also called the *account*, and its version of one step
-//! a *retelling*.
+//! A *what-if* is a change with which the user can rerun the outage. The *baseline* is the
+//! unchanged run. `rows` lays out the open page, and each `add_*` function appends a page or a
+//! section to a `PageBuilder`.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -208,8 +206,7 @@ fn add_step_sources(incident: &Incident, step: &Step, page: &mut PageBuilder<'_>
     page.labelled("Time source", &time_source);
 }
 
-/// Names the alternative scenarios (what-ifs) in whose reruns the incident's event at index `step`
-/// never happens.
+/// Names the what-ifs in whose reruns the event at index `step` never happens.
 fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
     let mut titles = Vec::new();
     for (index, what_if) in player.incident.what_ifs.iter().enumerate() {
@@ -226,8 +223,7 @@ fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
     format!("{} (each confirmed by a rerun)", titles.join(", "))
 }
 
-/// Returns the scroll offset that keeps the highlighted entry of the menu of alternative scenarios
-/// (what-ifs) in view.
+/// Returns the scroll offset that keeps the highlighted entry of the menu of what-ifs in view.
 pub(super) fn menu_scroll(player: &IncidentPlayer, area: Rect) -> usize {
     let cursor = player.menu.cursor;
     let text_width = usize::from(area.width.min(COLUMNS_MAX)).saturating_sub(MENU_INDENT);
@@ -291,7 +287,7 @@ fn add_menu_heading(view: &View<'_>, page: &mut PageBuilder<'_>) {
     }
 }
 
-/// Formats the incident's first figure, by which the menu compares runs.
+/// Formats the incident's first figure (a summary statistic), by which the menu compares runs.
 fn first_figure(run: &IncidentRun) -> Option<String> {
     let (_, figure) = run.incident.figures.iter().next()?;
     Some(format!("{}: {}", figure.label, run.statistic_text(&figure.is)))
@@ -314,6 +310,7 @@ fn add_external_account(view: &View<'_>, page: &mut PageBuilder<'_>) {
     page.rows.push(headings);
 
     for step in view.incident.steps() {
+        // A retelling is the other author's version of one event.
         let Some(retelling) = &step.told_as else { continue };
         let text_width = half - 2;
         let mut left = styled_lines(StyleRole::Accent, retelling.subject(), text_width);
@@ -439,7 +436,7 @@ fn metrics_cells(view: &View<'_>) -> Vec<[StyledText; 3]> {
     let run = &view.measurements;
     let title = if run.is_over() { "SUMMARY" } else { "SO FAR" };
     let [left, right] =
-        if view.baseline.is_some() { ["baseline", "what-if"] } else { ["simulated", "documented"] };
+        if view.is_what_if() { ["baseline", "what-if"] } else { ["simulated", "documented"] };
     let mut table = vec![[
         (StyleRole::Title, title.to_owned()),
         (StyleRole::Muted, left.to_owned()),

@@ -1,11 +1,8 @@
 //! Advances the cause analysis and the search for a fix between frames, and keeps their results.
 //!
-//! A *finding* is an error or a violation that a property checker reports. When the user asks why
-//! one happened, a `CauseAnalysis` (`Lab::inquiry`) reruns the run without its faults. The result
-//! is a *chain* from fault to failure, and a *brief*, which is the chain in a few sentences. A
-//! `RemedySearch` (`Lab::helps`) then looks for a change that prevents the finding.
-//!
-//! Separately, *attribution* uses reruns during playback to mark which faults are causes.
+//! When the user asks why an error or a failure (a `Finding`) happened, a `CauseAnalysis` reruns
+//! the run without its faults. The result is a `Chain` from fault to failure, and a *brief*, which
+//! is that chain in a few sentences. A `RemedySearch` then looks for a change that prevents it.
 
 use super::Lab;
 use super::explained::Explained;
@@ -16,7 +13,8 @@ use crate::oracles::{Finding, Severity};
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;
 
-/// The same for attribution, whose reruns share a frame with playback.
+/// The same for *attribution*: the reruns during playback that find out which faults the overview
+/// marks as causes. They share a frame with playback.
 const ATTRIBUTION_SLICE: u64 = 64;
 
 /// Maximum number of explanations (causal chains from fault to failure) that are cached.
@@ -40,7 +38,7 @@ impl Lab {
         self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
     }
 
-    /// Returns whether the latest explanation is still current, and found nothing to fix.
+    /// Returns whether the run has no failure, or the latest explanation of it blames no fault.
     pub(crate) fn has_nothing_to_fix(&self) -> bool {
         let Some(finding) = self.finding_in_question() else { return true };
         // A deviation is an error that the protocol tolerates.
@@ -168,7 +166,7 @@ impl Lab {
     }
 
     /// Drops the cause analysis and the search for a fix.
-    pub(super) fn cancel_analysis(&mut self) {
+    pub(in crate::tui) fn cancel_analysis(&mut self) {
         self.inquiry = None;
         self.helps = None;
     }

@@ -1,13 +1,12 @@
 //! One attempt at a task of the course, in which the learner injects a fault to reach a goal.
 //!
-//! The lab plays the learner's fault as it plays any other. A *walkthrough* is the two to four key
-//! events (*steps*) that follow a fault or a repair, and a *verdict* on the outcome. Meanwhile, a
-//! copy of the run (the *lookahead*) goes ahead to see whether the goal will be reached. If so, the
-//! walkthrough runs on until then, and otherwise it is cut short. Only then does the screen give
-//! the result, which is one of the last three `Phase`s.
+//! The lab narrates the learner's fault as it does any other: it shows the key events, and then a
+//! verdict. Meanwhile, a copy of the run (the *lookahead*) goes ahead to see whether the goal will
+//! be reached. If so, the narration runs on until then, and otherwise it is cut short. Only then
+//! does the screen give the result.
 //!
-//! The course's first task has no walkthrough on the screen. It plays *frames* instead, which are
-//! pictures in the style of the first lesson, recorded from the finished run.
+//! The course's first task is not narrated. It plays *frames* instead, which are pictures in the
+//! style of the first lesson, recorded from the finished run.
 //!
 //! All real times are in microseconds.
 
@@ -21,7 +20,6 @@ use crate::narration::walkthrough::VERDICT_PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::cast::motion;
 use crate::tui::overview::focus::Narration;
-use crate::tui::views::view_inputs::Selection;
 
 /// For how long a fault that misses the goal plays at the lab's pace.
 const MISS_US: u64 = 6_000_000;
@@ -61,7 +59,7 @@ pub(crate) struct Attempt {
     hurried_us: u64,
     /// Whether the run is shown again, and so is not cut short.
     is_replay: bool,
-    /// The part of the goal that the run has missed.
+    /// The condition of the goal that the run has missed.
     pub unmet: Option<Predicate>,
     /// The sentence on what the latest fault has done instead.
     pub effect: String,
@@ -74,10 +72,15 @@ impl Attempt {
         !matches!(self.phase, Phase::Choosing | Phase::Playing)
     }
 
-    /// Returns how far the frames have played, or `None` if they are at rest.
+    /// Returns whether the attempt is shown as frames, which only the first task is.
+    pub const fn uses_frames(&self) -> bool {
+        !self.frames.is_empty()
+    }
+
+    /// Returns how far the frames have played, or `None` if they are not playing.
     pub fn frames_us(&self) -> Option<u64> {
         let played_us = motion::LEAD_US + self.played_us / FRAMES_SLOWDOWN;
-        let is_moving = !self.frames.is_empty() && played_us < motion::end_us(&self.frames);
+        let is_moving = self.uses_frames() && played_us < motion::end_us(&self.frames);
         (self.phase == Phase::Playing && is_moving).then_some(played_us)
     }
 
@@ -95,13 +98,16 @@ impl Attempt {
     }
 }
 
-/// Chooses which part of a missed goal the result names. Prefers a part that is also in
+/// Chooses which condition of a missed goal the result names. Prefers one that is also in
 /// `unmet_now`, so that the screen confirms it. Among those, prefers a prohibition (`Not`) that the
-/// fault has broken, which says more than a missing event.
-fn part_to_report(never_met: &[Predicate], unmet_now: &[Predicate]) -> Option<Predicate> {
-    let is_prohibition = |part: &Predicate| matches!(part, Predicate::Not(_));
+/// fault has broken: "n1 has crashed" says more than "no request has failed".
+fn condition_to_report(never_met: &[Predicate], unmet_now: &[Predicate]) -> Option<Predicate> {
+    let is_prohibition = |condition: &Predicate| matches!(condition, Predicate::Not(_));
     // `false` sorts first.
-    never_met.iter().min_by_key(|part| (!unmet_now.contains(part), !is_prohibition(part))).cloned()
+    never_met
+        .iter()
+        .min_by_key(|condition| (!unmet_now.contains(condition), !is_prohibition(condition)))
+        .cloned()
 }
 
 impl Lab {
@@ -110,7 +116,7 @@ impl Lab {
     }
 
     fn attempt_mut(&mut self) -> Option<&mut Attempt> {
-        self.exercise_mut().filter(|exercise| exercise.leads())?.attempt.as_mut()
+        self.exercise_mut().filter(|exercise| exercise.controls_run())?.attempt.as_mut()
     }
 
     pub(crate) fn has_reached_goal(&self) -> bool {
@@ -138,8 +144,8 @@ impl Lab {
         self.user_controls_time() || self.attempt().is_some()
     }
 
-    /// Begins an attempt if the lesson has come to a task of the course, and drops that of another
-    /// step.
+    /// Begins an attempt if the lesson has come to a task of the course, and drops the attempt
+    /// of any other step.
     pub(super) fn sync_attempt(&mut self) {
         let Some(exercise) = self.exercise_mut() else { return };
         let step = exercise.tutor().step_index();
@@ -156,8 +162,7 @@ impl Lab {
         }
 
         self.pacing = Pacing::default();
-        self.aim = Selection::Nothing;
-        self.mark = None;
+        self.reset_target();
         self.record_frames();
 
         // The task is solved already, so replay the solution from its last command.
@@ -171,7 +176,7 @@ impl Lab {
     /// Plays what the learner's latest command leads to.
     pub(super) fn play_command(&mut self) {
         let Some(exercise) = self.guide.as_deref_mut() else { return };
-        if !exercise.leads() {
+        if !exercise.controls_run() {
             return;
         }
         let Some(previous) = exercise.attempt.take() else { return };
@@ -199,7 +204,7 @@ impl Lab {
         attempt.played_us = 0;
         attempt.hurried_us = 0;
         // Frames are recorded from the whole run, so replaying them needs no rewind.
-        if attempt.frames.is_empty() {
+        if !attempt.uses_frames() {
             self.seek(Seek::Time(start));
             self.pacing = Pacing::default();
         }
@@ -239,7 +244,7 @@ impl Lab {
         attempt.lookahead = None;
 
         // The first task's frames are recorded from the whole run, and then played from the start.
-        if !attempt.frames.is_empty() {
+        if attempt.uses_frames() {
             attempt.played_us = 0;
             self.run_to_attempt_end();
             self.record_frames();
@@ -255,7 +260,7 @@ impl Lab {
     pub(super) fn attempt_end(&self) -> Option<Instant> {
         let attempt = self.attempt()?;
         let default_end = attempt.acted_at + VERDICT_PERIOD;
-        if !attempt.frames.is_empty() {
+        if attempt.uses_frames() {
             return match attempt.outlook.as_ref()? {
                 Outlook::Reaches(goal_time) => Some(*goal_time),
                 Outlook::Misses(_) => Some(default_end),
@@ -268,7 +273,8 @@ impl Lab {
         Some(verdict_at.max(attempt.goal_time().unwrap_or_default()))
     }
 
-    /// Returns the narration of the learner's latest fault. A replay has none until it gets there.
+    /// Returns the narration of the learner's latest fault. Returns `None` during a replay that has
+    /// not reached the fault yet.
     fn narration_of_attempt(&self) -> Option<&Narration> {
         let acted_at = self.attempt()?.acted_at;
         let narration = self.pacing.narrator.narration.as_ref()?;
@@ -278,12 +284,12 @@ impl Lab {
     /// Returns whether the lab's own pace would keep the learner waiting for the result.
     pub(super) fn is_attempt_hurrying(&self) -> bool {
         let Some(attempt) = self.attempt() else { return false };
-        if !attempt.frames.is_empty() {
+        if attempt.uses_frames() {
             return true;
         }
         let is_overdue = attempt.is_cut_short()
             || self.narration_of_attempt().is_some_and(Narration::has_verdict);
-        is_overdue && !self.pace.is_by_hand()
+        is_overdue && !self.pace.is_fixed()
     }
 
     /// Returns how far a tick must go for the attempt to reach its end within `HURRY_US`.
@@ -303,8 +309,8 @@ impl Lab {
         Stride { target: Some(now + share_of_tick), limit: None }
     }
 
-    /// Adds a tick of playback to the attempt, and gives the result if its walkthrough has been
-    /// told.
+    /// Adds a tick of playback to the attempt, and gives the result once the learner has seen
+    /// enough.
     pub(super) fn follow_attempt(&mut self, real_us: u64) {
         let Some(attempt) = self.attempt_mut() else { return };
         if attempt.phase != Phase::Playing {
@@ -321,23 +327,27 @@ impl Lab {
     /// Returns whether the learner has seen all that comes before the result.
     fn has_attempt_played_out(&self) -> bool {
         let Some(attempt) = self.attempt() else { return false };
+        let is_computing = attempt.outlook.is_none() || self.pacing.narrator.is_searching();
         let is_playing_frames = attempt.frames_us().is_some();
-        if attempt.outlook.is_none() || attempt.played_us < SHORTEST_US || is_playing_frames {
+        if is_computing || is_playing_frames || attempt.played_us < SHORTEST_US {
             return false;
         }
-
-        let narrator = &self.pacing.narrator;
-        let needs_verdict =
-            attempt.frames.is_empty() && !attempt.is_cut_short() && self.follows_topic();
-        let is_narration_over = narrator.narration.as_ref().is_none_or(Narration::has_verdict);
-        if narrator.is_searching() || (needs_verdict && !is_narration_over) {
+        if self.awaits_verdict(attempt) {
             return false;
         }
-
         self.attempt_end().is_some_and(|end| self.session.clock() >= end)
     }
 
-    /// Moves the walkthrough's verdict to the time at which the goal is reached, if it will be.
+    /// Returns whether the attempt is being narrated in full, and the verdict is still to come.
+    fn awaits_verdict(&self, attempt: &Attempt) -> bool {
+        if attempt.uses_frames() || attempt.is_cut_short() {
+            return false;
+        }
+        let narration = self.pacing.narrator.narration.as_ref();
+        self.follows_topic() && narration.is_some_and(|narration| !narration.has_verdict())
+    }
+
+    /// Moves the narration's verdict to the time at which the goal is reached, if it will be.
     fn move_verdict_to_goal(&mut self) {
         let Some(attempt) = self.attempt() else { return };
         if self.narration_of_attempt().is_none() {
@@ -358,7 +368,7 @@ impl Lab {
     /// Goes to the result at once.
     pub(super) fn skip_to_result(&mut self) {
         let acted_at = self.attempt().map_or(Instant::ZERO, |attempt| attempt.acted_at);
-        // A replay has no walkthrough of the last fault until it gets there.
+        // A replay starts just before the latest fault, so first advance to the fault.
         if self.session.clock() < acted_at {
             self.advance_slice(acted_at, u64::MAX);
             self.refresh();
@@ -401,7 +411,7 @@ impl Lab {
         attempt.phase = phase;
         attempt.effect = effect;
         attempt.unmet = match &attempt.outlook {
-            Some(Outlook::Misses(never_met)) => part_to_report(never_met, &unmet_now),
+            Some(Outlook::Misses(never_met)) => condition_to_report(never_met, &unmet_now),
             _ => unmet_now.into_iter().next(),
         };
         if phase == Phase::Missed {

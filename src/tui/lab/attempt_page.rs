@@ -1,7 +1,7 @@
 //! The text and the keys of a task of the course, in each phase of an attempt.
 //!
 //! In an *attempt*, the learner injects a fault to reach the task's goal. The page states the task
-//! and, after a miss, says what the fault did, which part of the goal is unmet, and a hint:
+//! and, after a miss, says what the fault did, which condition is unmet, and a hint:
 //!
 //! ```text
 //! Your fault (...) has done no harm. Not the goal: n1 is still running. <first hint>
@@ -45,11 +45,11 @@ fn missing_violation(id: &str) -> String {
     format!("the run has no {}", names.map_or(id, |names| names.violation))
 }
 
-/// Says that a part of a goal does not hold.
-fn describe_unmet(part: &Predicate) -> String {
-    let clause = match part {
+/// Says that a condition of a goal does not hold.
+fn describe_unmet(condition: &Predicate) -> String {
+    let clause = match condition {
         Predicate::Found(id) => missing_violation(id),
-        Predicate::Any(parts) if !parts.is_empty() => return describe_unmet(&parts[0]),
+        Predicate::Any(options) if !options.is_empty() => return describe_unmet(&options[0]),
         // The goal forbids something, so say that it has happened.
         Predicate::Not(broken) => match &**broken {
             Predicate::Life { who, is: LifeName::Down } | Predicate::Returned(who) => {
@@ -72,7 +72,7 @@ fn describe_unmet(part: &Predicate) -> String {
     format!("Not the goal: {clause}.")
 }
 
-/// Says what the fault did, which part of the goal it missed, and the first hint.
+/// Says what the fault did, which condition of the goal it missed, and the first hint.
 fn reply_to_miss(task: &Task, attempt: &Attempt) -> Block {
     let unmet = attempt.unmet.as_ref().map(describe_unmet).unwrap_or_default();
     let first_hint = task.hints.first().map_or("", String::as_str);

@@ -2,24 +2,16 @@
 //!
 //! A copy is either shown beside the open run as a comparison, or replaces it as a new `Lab`, which
 //! keeps the earlier run for Esc to return to.
-//!
-//! Some runs follow a *script*, whose lines (*sentences*) deliver messages and fire timers. The
-//! `Director` carries them out, and a line *misses*, or is *idle*, if it finds nothing to act on. A
-//! script can hide what a change does, so `script_warning` tells the user when that happens.
 
 use super::Lab;
 use super::incident_player::SeekTarget;
 use crate::causes::RunVariant;
-use crate::english;
 use crate::lab::scenario::overrides;
-use crate::lab::scenario::script::validate;
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::session::scenario_variant::retitled;
 use crate::lab::what_if::dial::Dial;
 use crate::lab::what_if::settings::{Settings, outage_time};
 use crate::lab::{Change, Fault, Scenario};
-use crate::sim::kernel::director::{Clock, Director};
-use crate::sim::script::Sentence;
 use crate::sim::{Instant, Span};
 
 /// How long before its fault the run with a fix begins to play.
@@ -120,14 +112,15 @@ impl Lab {
         Some(lab)
     }
 
-    /// Starts the run again with the best fix, and with the faults that came after its search too.
+    /// Starts the run again with the best fix. The new run has all of this one's faults, including
+    /// any injected after the search for the fix.
     pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
         let fix = self.remedy_search()?.best.as_ref()?;
         let original = &self.session;
         let mut session =
             fix.start(&for_rerun(original), original.custom_protocol(), original.seed())?;
 
-        // Skip past the sentences that the user has typed. A file's script is left for them to
+        // Skip past the script lines that the user has typed. A file's script is left for them to
         // play.
         let last_sentence =
             original.commands().iter().rfind(|(_, command)| command.sentence().is_some());
@@ -164,8 +157,8 @@ impl Lab {
     /// Returns whether the causes of the open explanation, or its fixes, are still being tested.
     pub(crate) fn awaits_fix(&self) -> bool {
         self.why.is_waiting
-            || self.inquiry.is_some()
-            || self.remedy_search().is_some_and(|search| !search.is_known())
+            || self.is_analysing()
+            || self.remedy_search().is_some_and(|search| !search.has_tested_all_fixes())
     }
 
     /// Returns why the user cannot act on the other run yet.
@@ -227,75 +220,4 @@ impl Lab {
     pub(crate) fn scenario_for_restart(&self) -> &Scenario {
         self.lineage.scenario.as_deref().unwrap_or(self.session.scenario())
     }
-
-    /// Says how a script keeps the comparison from showing what the change does.
-    pub(super) fn script_warning(&self) -> Option<String> {
-        self.failed_line().or_else(|| self.forced_timeout())
-    }
-
-    /// Names a timeout that a script fires after a fault, if the protocol's timers were changed.
-    fn forced_timeout(&self) -> Option<String> {
-        let Change::Setting(text) = self.compared.change.as_ref()? else { return None };
-        let other_scenario = self.comparison()?.session().scenario();
-        let mut settings = overrides::settings(text).flat_map(overrides::parts);
-        let sets_duration = settings.any(|(_, value)| is_duration_or_range(value));
-        // A timer has changed only if a duration was set, and it is a setting of the protocol.
-        if !sets_duration || other_scenario.protocol == self.session.scenario().protocol {
-            return None;
-        }
-
-        let (first_fault, _) = self.faults.first()?;
-        let injected = self.session.fault_history(first_fault.id).injected;
-        let begun_lines = &self.session.director()?.begun;
-        let (cue, _) = begun_lines.iter().find(|(cue, first_record)| {
-            *first_record > injected && fires_node_timer(&cue.sentence)
-        })?;
-        Some(format!(
-            "The script forces \"{}\" in both runs, however long the timer is. To test the timer, \
-             start before that and inject the fault yourself.",
-            cue.sentence
-        ))
-    }
-
-    /// Names the first line of a script that acts in this run, but not in the changed one.
-    fn failed_line(&self) -> Option<String> {
-        self.compared.change.as_ref()?;
-        let other_run = self.comparison()?.session();
-        let director = other_run.director()?;
-
-        // While messages are in flight, a line that waits for one may yet act. Until then, count
-        // only the lines that have missed for certain.
-        let is_settled = director.is_quiet() || director.clock == Clock::Running;
-        let misses: Vec<_> =
-            if is_settled { director.idle_lines().collect() } else { director.misses.clone() };
-
-        let idle_in_this_run = self.session.director().map(idle_sentences).unwrap_or_default();
-        let acts_in_this_run = |line: usize| {
-            sentence_of_line(director, line)
-                .is_some_and(|sentence| !idle_in_this_run.contains(&sentence))
-        };
-        let (line, miss) = misses
-            .into_iter()
-            .filter(|(line, _)| acts_in_this_run(*line))
-            .min_by_key(|(line, _)| *line)?;
-
-        let title = english::capitalised(&other_run.scenario().script().nth(line)?.title(line));
-        Some(format!("{title} fails in the other run: {}.", validate::describe(&miss).message))
-    }
-}
-
-fn is_duration_or_range(value: &str) -> bool {
-    value.split("..").all(|bound| Span::parse(bound).is_ok())
-}
-
-fn fires_node_timer(sentence: &Sentence) -> bool {
-    matches!(sentence, Sentence::Fire { owner, .. } if owner.is_node())
-}
-
-fn sentence_of_line(director: &Director, line: usize) -> Option<&Sentence> {
-    director.begun.iter().find(|(cue, _)| cue.line == line).map(|(cue, _)| &cue.sentence)
-}
-
-fn idle_sentences(director: &Director) -> Vec<&Sentence> {
-    director.idle_lines().filter_map(|(line, _)| sentence_of_line(director, line)).collect()
 }

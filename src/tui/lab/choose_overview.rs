@@ -12,6 +12,7 @@ use super::lesson_controller::LessonController;
 use super::{Lab, TalkRuns};
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
+use crate::narration::shots::Topic;
 use crate::oracles::Finding;
 use crate::oracles::client_harm::Period;
 use crate::sim::{Address, Instant, Span, WorldSnapshot};
@@ -87,6 +88,40 @@ impl Lab {
         self.event = None;
     }
 
+    /// Summarises the run as the overview shows it.
+    pub(crate) fn summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
+        if !self.follows_topic() {
+            let mut summary = RunSummary::read(run);
+            summary.subject = self.subject_of(&summary.assessment, summary.topic);
+            return summary;
+        }
+
+        let selected_event = if self.running { None } else { self.event };
+        let focus = &self.pacing.follower.focus;
+        let mut summary = RunSummary::focused(run, focus, selected_event, self.running);
+        summary.narration = self.pacing.narrator.narration.as_ref();
+        summary.subject = self.subject_of(&summary.assessment, summary.topic);
+
+        // Skipping to a task's result leaves no animation on the screen. If the last event shown
+        // is about an update, the headline should still be about that update.
+        if self.has_reached_goal()
+            && let Some(last_step) = summary.subject.steps().last()
+            && matches!(last_step.topic, Topic::Update { .. })
+        {
+            summary.show_without_shot(last_step.topic);
+        }
+        summary.cite(self.citations(&summary.subject, selected_event));
+        summary
+    }
+
+    pub(super) fn with_summary<T>(&self, read: impl FnOnce(RunSummary<'_>) -> T) -> T {
+        let session = &self.session;
+        let standing = &session.active_findings();
+        let run =
+            RunView { session, scene: &self.scene, standing, faults: &self.faults, chains: &[] };
+        read(self.summary(&run))
+    }
+
     /// Summarises the run for drawing. Adds which faults are blamed, and the playback history that
     /// decides how long a message stays on the screen.
     pub(crate) fn playing_summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
@@ -98,7 +133,7 @@ impl Lab {
     /// Returns the node, client or monitor whose point of view is shown.
     fn current_observer(&self) -> Option<Address> {
         Some(match self.viewpoint()? {
-            Viewpoint::Node => self.aimed().unwrap_or(Address::Node(1)),
+            Viewpoint::Node => self.target_node().unwrap_or(Address::Node(1)),
             Viewpoint::Client => Address::Client(1),
             Viewpoint::Monitor => Address::Monitor(1),
         })
@@ -149,7 +184,7 @@ pub(crate) fn draw(
         let caption = &comparison_caption(lab, &run, comparison);
         let name = fitting_name(&lab.compared.this_run_names, area).unwrap_or("this run");
         let other_name = fitting_name(&lab.compared.other_names, area).unwrap_or(&comparison.name);
-        let other_run = RunSnapshot::new(other_name, &comparison.twin.session);
+        let other_run = RunSnapshot::new(other_name, comparison.session());
         let lanes = &[Lane { name, moment: run }, other_run.lane()];
         let runs = Runs { lanes, summaries: &compared_summaries(lab, lanes), caption };
         return draw_comparison(lab, &runs, options, controls, area, buf, hits);
@@ -238,7 +273,7 @@ fn summary_with_hints<'a>(lab: &'a Lab, run: &'a RunView<'a>) -> RunSummary<'a> 
     let mut summary = lab.playing_summary(run);
     summary.tour_step = lab.hint_step(&summary.assessment);
     summary.gray_target = Some(lab.gray_target());
-    summary.tried_classes = &lab.tour_progress.tried;
+    summary.tried_classes = &lab.tour_progress.classes_before_restart;
     summary.selected_faults = lab.selected_faults();
     summary
 }
@@ -276,7 +311,7 @@ pub(crate) fn with_figure<T>(
         },
         panels: panels.collect(),
         period: chart_period(lab, lesson, scene.now),
-        target: if lesson.locked().is_some() { None } else { lab.aimed() },
+        target: if lesson.locked().is_some() { None } else { lab.target_node() },
         observers,
         hides_chain: tutor.asks() && !tutor.asks_prediction(),
     })
@@ -302,7 +337,7 @@ fn figure_runs<'a>(
 
     if let Some(comparison) = lab.comparison() {
         let names = vec!["this run".to_owned(), comparison.name.clone()];
-        let others = vec![RunSnapshot::new("", &comparison.twin.session)];
+        let others = vec![RunSnapshot::new("", comparison.session())];
         return FigureRuns { names, others, observers };
     }
 

@@ -1,10 +1,5 @@
 //! Plays one tick. Picks the `ClockOwner`, asks it how far to go (a `Stride`), and simulates that
 //! far.
-//!
-//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
-//! *verdict* on the outcome. The *narrator* plays it. A *shot* is the plan for animating the
-//! messages of one *topic*, such as a request or an election. The *follower* plays shots whenever
-//! there is no walkthrough to play.
 
 use super::{Lab, auto_speed};
 use crate::sim::Instant;
@@ -29,9 +24,10 @@ enum ClockOwner {
     Attempt,
     /// The automatic speed, while the cluster starts and in views that show all messages.
     Speed,
-    /// The narrator, on its way through a walkthrough.
+    /// The narrator, which shows the key events after a fault or a repair, and then a verdict.
     Narrator,
-    /// The follower, which plays one shot after another, and hurries if a verdict is due.
+    /// The follower, which animates one request or election after another whenever there is
+    /// nothing to narrate.
     Follower,
 }
 
@@ -64,7 +60,7 @@ impl Lab {
             ClockOwner::Attempt
         } else if is_starting || !self.follows_topic() {
             ClockOwner::Speed
-        } else if self.is_narrating() && !self.pace.is_racing() {
+        } else if self.is_narrating() && !self.pace.is_fixed_above_real_time() {
             ClockOwner::Narrator
         } else {
             ClockOwner::Follower
@@ -88,7 +84,7 @@ impl Lab {
             return;
         }
 
-        self.check_plans();
+        self.drop_outdated_shots();
         let stride = match self.clock_owner() {
             ClockOwner::Manual => return self.play_messages(real_us),
             // `play_story` has already played this tick.
@@ -100,7 +96,7 @@ impl Lab {
             }
             ClockOwner::Attempt => self.pace_by_attempt(real_us),
             ClockOwner::Speed => self.pace_by_speed(real_us),
-            // A tick that takes no time only does background work, and must not begin a shot.
+            // A tick that takes no time only does background work, and must not begin an animation.
             ClockOwner::Narrator | ClockOwner::Follower if real_us == 0 => self.pace_by_speed(0),
             ClockOwner::Narrator => self.pace_by_narrator(real_us),
             ClockOwner::Follower => self.pace_by_follower(real_us, out_of_time),
@@ -113,7 +109,7 @@ impl Lab {
     fn catch_up_comparison(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let Some(comparison) = self.other.as_deref_mut() else { return };
         comparison.follow(&self.session, out_of_time);
-        let other_clock = comparison.twin.session.clock();
+        let other_clock = comparison.session().clock();
         self.compared.is_catching_up = other_clock + CATCH_UP_LAG < self.scene.now;
         self.judge_comparison();
     }
@@ -139,7 +135,7 @@ impl Lab {
         while !has_arrived && !out_of_time() {
             has_arrived = self.advance_slice(target, STEPS_PER_SLICE);
         }
-        if self.held_by_lesson() || self.is_over() {
+        if self.is_paused_by_lesson() || self.is_over() {
             self.running = false;
         }
 
@@ -161,7 +157,7 @@ impl Lab {
         if let Some(limit) = stride.limit {
             target = target.min(limit);
         }
-        if !self.pace.is_by_hand()
+        if !self.pace.is_fixed()
             && let Some(exercise) = self.exercise_mut()
         {
             target = exercise.hurry(now, target, real_us);

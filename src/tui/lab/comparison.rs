@@ -1,15 +1,11 @@
-//! Opens a comparison of the run with a changed copy, the *other run*, and contrasts their
-//! outcomes.
+//! Opens and closes a comparison of the run with a changed copy, the *other run*.
 //!
-//! `open_comparison` starts the other run. If the latest fault's walkthrough is over, or the lab
-//! suggested the comparison, both runs skip to a time by which the fault has had its effect, and
-//! pause. There they are *judged*: `judge_comparison` builds a `Contrast` of the event that decided
-//! this run's outcome and its counterpart in the other. Otherwise, both just play side by side.
+//! A comparison works in one of two ways:
 //!
-//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
-//! *verdict* on the outcome. A *finding* is an error or a violation that a property checker
-//! reports. The *subject* is what the lab is explaining: the latest walkthrough, and the finding
-//! that the *headline* (the status above the cluster) names.
+//! - If the user has seen the latest fault play out, or the lab suggested the comparison, both runs
+//!   skip to a time by which the fault has had its effect, and pause. There they are *judged*:
+//!   `comparison_result` contrasts their outcomes.
+//! - Otherwise, both runs just play side by side.
 
 use super::Lab;
 use super::comparison_run::ComparisonView;
@@ -18,32 +14,30 @@ use crate::lab::assessment::Assessment;
 use crate::lab::scenario::overrides;
 use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::what_if::dial::Dial;
-use crate::lab::{Change, ComparisonRun, Fault, Seek, Session};
+use crate::lab::{Change, ComparisonRun, Fault};
 use crate::narration::lab_experiments::Comparison;
-use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
-use crate::narration::walkthrough::{
-    Fact, FaultChange, Link, Measure, Moment, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
-};
-use crate::oracles::Finding;
+use crate::narration::walkthrough::VERDICT_PERIOD;
 use crate::sim::Instant;
-use crate::tui::overview::contrast::{Contrast, FaultDifference, Side, results};
+use crate::tui::overview::contrast::Contrast;
 use crate::tui::overview::summary::RunSummary;
 
 /// What the open comparison is about.
 #[derive(Debug, Default)]
 pub(in crate::tui) struct Compared {
+    /// The fault and the error or failure that the lab was explaining when the comparison opened.
     pub subject: Subject,
-    /// The time from which both runs are counted.
+    /// The time from which both runs' requests and failures are counted.
     pub since: Instant,
-    /// Whether the other run has the subject's fault too.
-    shares_fault: bool,
+    /// Whether the other run has the latest fault too.
+    pub(super) shares_fault: bool,
     /// Set if this is the comparison that the lab suggested for the latest fault.
-    suggestion: Option<&'static Comparison>,
+    pub(super) suggestion: Option<&'static Comparison>,
     /// Where the runs are judged. `None` if they just play side by side.
-    due: Option<RunPoint>,
+    judged_at: Option<RunPoint>,
     /// Whether the run plays on when a comparison that has paused it is closed.
     resumes: bool,
+    /// The result, once the runs have been judged.
     pub contrast: Option<Contrast>,
     /// How the other run differs, unless it only lacks a fault.
     pub change: Option<Change>,
@@ -93,41 +87,12 @@ const fn change_of(variant: &RunVariant) -> Option<&Change> {
     }
 }
 
-/// Returns a run as it was when a fault was healed by hand, which ended the fault's walkthrough.
-fn until_repair(session: &Session, fault: &Fault) -> Session {
-    let mut rewound = session.clone();
-    if let Some(healed) = session.fault_history(fault.id).healed
-        && lasts(&fault.spec).is_none()
-    {
-        let before_healing = Instant(healed.at.0.saturating_sub(1));
-        rewound.seek(Seek::Time(before_healing.max(fault.at)));
-    }
-    rewound
-}
-
-/// Returns whether the subject's walkthrough is about a fault, has something to show, and is over.
+/// Returns whether the user has seen a fault play out. That is so once its *walkthrough*, which
+/// shows its key events, has reached the verdict with at least one event, error or failure.
 fn has_finished_walkthrough(subject: &Subject, now: Instant) -> bool {
     let Some(walkthrough) = &subject.walkthrough else { return false };
-    let has_moment = !walkthrough.events.is_empty() || subject.finding.is_some();
-    has_moment && !walkthrough.occasion.is_repair && walkthrough.verdict_at <= now
-}
-
-/// Returns whether a walkthrough's steps show how the run has ended up. Steps in which the cluster
-/// copes do not show how it has since stopped, or become unsafe as `finding` says.
-fn steps_show_outcome(
-    walkthrough: &Walkthrough,
-    run: &Assessment<'_>,
-    finding: Option<&Finding>,
-) -> bool {
-    let has_stopped =
-        Verdict::of(run, None).is_some_and(|verdict| verdict.outcome == Outcome::Stopped);
-    let last_step = walkthrough.events.last();
-    let ends_in_reaction =
-        last_step.is_some_and(|step| walkthrough.link(&step.fact) == Link::Reaction);
-
-    let has_stopped_since = has_stopped && ends_in_reaction && walkthrough.lab_experiment.is_some();
-    let is_unsafe_since = !walkthrough.is_unsafe && finding.is_some_and(Finding::is_safety);
-    !has_stopped_since && !is_unsafe_since
+    let has_effect = !walkthrough.events.is_empty() || subject.finding.is_some();
+    has_effect && !walkthrough.occasion.is_repair && walkthrough.verdict_at <= now
 }
 
 impl Lab {
@@ -157,12 +122,12 @@ impl Lab {
         let latest_fault = run.faults.last().map(|latest| latest.fault.clone());
         self.compared = self.plan_comparison(&run, variant, suggestion);
         if offered.is_some() {
-            self.tour_progress.compared = latest_fault;
+            self.tour_progress.compared_fault = latest_fault;
         }
 
-        if let Some(due) = self.compared.due {
+        if let Some(RunPoint { at, .. }) = self.compared.judged_at {
             self.running = false;
-            self.jump = (due.at > self.session.clock()).then_some(due.at);
+            self.jump = (at > self.session.clock()).then_some(at);
         }
         self.other = Some(Box::new(ComparisonView::of(other_run, variant)));
         Some(())
@@ -182,8 +147,8 @@ impl Lab {
         let latest_fault = run.faults.last().map(|latest| &latest.fault);
         let removed_fault = self.fault_removed_by(variant);
         let removed_so_far = removed_fault.as_ref().filter(|fault| fault.at <= run.now);
-        // Count from the fault that the other run lacks. Failing that, judged runs count from the
-        // latest fault, and others from their start.
+        // Count from the fault that the other run lacks. If it lacks none, runs that will be judged
+        // count from the latest fault, and others from their start.
         let compared_fault =
             if judged_at.is_some() { removed_so_far.or(latest_fault) } else { removed_so_far };
 
@@ -193,7 +158,7 @@ impl Lab {
             since: compared_fault.map_or(Instant::ZERO, |fault| fault.at),
             shares_fault: removed_so_far != latest_fault,
             suggestion,
-            due: judged_at.map(|at| self.run_point(at)),
+            judged_at: judged_at.map(|at| self.run_point(at)),
             resumes: self.running || suggestion.is_some() || was_to_resume,
             change: change_of(variant).cloned(),
             dial: dial_of(variant),
@@ -224,7 +189,7 @@ impl Lab {
         if still_applies && let Some(other_run) = variant.begin(&self.session) {
             self.other = Some(Box::new(ComparisonView::of(other_run, &variant)));
             self.compared.suggestion = None;
-            self.compared.due = None;
+            self.compared.judged_at = None;
             self.compared.contrast = None;
             self.compared.since = self.compared.since.min(self.session.clock());
         } else {
@@ -264,7 +229,7 @@ impl Lab {
         self.other = None;
         let compared = std::mem::take(&mut self.compared);
 
-        let had_paused_run = compared.due.is_some();
+        let had_paused_run = compared.judged_at.is_some();
         if had_paused_run && compared.resumes {
             self.running = true;
         }
@@ -277,12 +242,13 @@ impl Lab {
 
     /// Returns the comparison while both runs are paused where they are judged.
     pub(in crate::tui) fn judged_comparison(&self) -> Option<&Compared> {
-        let has_caught_up = self.comparison()?.is_there(&self.session);
-        let is_due = self.compared.due == Some(self.run_point(self.session.clock()));
+        let has_caught_up = self.comparison()?.has_caught_up_with(&self.session);
+        let is_due = self.compared.judged_at == Some(self.run_point(self.session.clock()));
         (has_caught_up && is_due && !self.running).then_some(&self.compared)
     }
 
-    /// Makes both runs count from the compared fault, and this one name the subject's finding.
+    /// Makes both summaries count from the compared fault. This run's summary also keeps the error
+    /// or failure on which the comparison was opened.
     pub(super) fn narrow_to_subject(&self, summaries: &mut [RunSummary<'_>; 2]) {
         let [this_run, other_run] = summaries;
         let since = self.compared.since;
@@ -293,100 +259,5 @@ impl Lab {
             other_run.since = other_since;
         }
         this_run.subject = self.subject_of(&this_run.assessment, None);
-    }
-
-    /// Finds the deciding moments and the results, once both runs have got there.
-    pub(super) fn judge_comparison(&mut self) {
-        if self.judged_comparison().is_some_and(|compared| compared.contrast.is_none()) {
-            self.compared.contrast = self.contrast();
-        }
-    }
-
-    fn contrast(&self) -> Option<Contrast> {
-        let comparison = self.comparison()?;
-        let other_session = comparison.session();
-        let runs =
-            [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other_session)];
-        let [this_run, other_run] = &runs;
-        let fault = &this_run.faults.last()?.fault;
-
-        let moment = self.deciding_moment(this_run, fault);
-        let other_moment = if self.compared.shares_fault
-            && let Some(other_latest) = other_run.faults.last()
-        {
-            let other_fault = &other_latest.fault;
-            moment.counterpart(&until_repair(other_session, other_fault), Some(other_fault))
-        } else {
-            moment.counterpart(other_session, None)
-        };
-
-        let this_side = Side::of(this_run, moment);
-        let mut other_side = Side::of(other_run, other_moment);
-        other_side.shift = self.shift_in_other_run(comparison, fault);
-        let results = if self.compared.shares_fault {
-            results::of(&runs, self.compared.suggestion)
-        } else {
-            None
-        };
-        Some(Contrast { sides: [this_side, other_side], results })
-    }
-
-    /// Returns whether the other run gets `fault` later, or gets a fault at other nodes.
-    fn shift_in_other_run(
-        &self,
-        comparison: &ComparisonView,
-        fault: &Fault,
-    ) -> Option<FaultDifference> {
-        if let Some(suggestion) = self.compared.suggestion
-            && suggestion.start_of(fault.at) > fault.at
-        {
-            return Some(FaultDifference::Later(fault.id));
-        }
-        let (retargeted_fault, _) = comparison.twin.retargeted(&self.session)?;
-        Some(FaultDifference::OtherNodes(retargeted_fault))
-    }
-
-    /// Chooses the moment that shows how `fault` turned out: the walkthrough's deciding step, or
-    /// else the subject's finding, or else the present.
-    fn deciding_moment(&self, run: &Assessment<'_>, fault: &Fault) -> Moment {
-        let walkthrough = self.played_walkthrough_of(fault);
-
-        // A defence against repeated work is about a retried request. The steps lack that retry if
-        // the leader was replaced first, so look for it in the trace.
-        let measure = self.compared.suggestion.and_then(|defence| defence.measure);
-        let shows_duplicate =
-            walkthrough.events.iter().any(|step| step.fact == Fact::RecognisesDuplicate);
-        if measure == Some(Measure::RepeatedWork)
-            && !shows_duplicate
-            && let Some(duplicate) = Moment::of_duplicate(&self.session, fault)
-        {
-            return duplicate;
-        }
-
-        let finding =
-            self.compared.subject.finding.as_ref().filter(|finding| finding.at >= fault.at);
-        if steps_show_outcome(&walkthrough, run, finding)
-            && let Some(step) = Moment::deciding(&self.session, &walkthrough)
-        {
-            return step;
-        }
-        match finding {
-            Some(finding) => Moment::of_finding(&self.session, finding),
-            None => Moment { at: self.session.clock(), topic: Topic::Background, event: None },
-        }
-    }
-
-    /// Returns a fault's walkthrough, with only the steps that the run has reached. The user may
-    /// have compared before the last step, or after a repair, which has a walkthrough of its own.
-    fn played_walkthrough_of(&self, fault: &Fault) -> Walkthrough {
-        let occasion = FaultChange { fault: fault.clone(), at: fault.at, is_repair: false };
-        let mut walkthrough = match &self.pacing.narrator.narration {
-            Some(narration) if narration.walkthrough.occasion == occasion => {
-                narration.walkthrough.clone()
-            }
-            _ => Walkthrough::find(&until_repair(&self.session, fault), occasion),
-        };
-        walkthrough.events.retain(|step| step.record() < self.session.next_record());
-        walkthrough
     }
 }

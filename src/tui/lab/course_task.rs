@@ -2,11 +2,7 @@
 //!
 //! A task asks the learner to reach a goal by injecting faults, and offers the fault classes that
 //! the course has taught so far. Tasks on the path through the course can be skipped, and the
-//! others are optional. `attempt` plays them all.
-//!
-//! A *finding* is an error or a violation that a property checker reports. A *walkthrough* is the
-//! two to four key events (*steps*) that follow a fault or a repair, and a *verdict* on the
-//! outcome. A lesson's own steps are its `beats`.
+//! others are optional. `attempt` plays them all. A lesson's steps are its `beats`.
 
 use std::sync::LazyLock;
 
@@ -68,7 +64,7 @@ pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
 impl LessonController {
     /// Returns the index of the lesson that offers this exercise. A user's own is named by its
     /// path, so it has none.
-    fn place_in_course(&self) -> Option<usize> {
+    fn lesson_index_in_course(&self) -> Option<usize> {
         lessons::lesson_with_exercise(&self.name)
     }
 
@@ -79,7 +75,7 @@ impl LessonController {
 
     /// Returns the task of the course that the current step sets or explains, with its index.
     pub(crate) fn course_task(&self) -> Option<(usize, &Task)> {
-        self.place_in_course()?;
+        self.lesson_index_in_course()?;
         let tutor = self.tutor();
         let task_index = match tutor.current_step() {
             LessonStep::Explain(_) => tutor.step_index().checked_sub(1)?,
@@ -103,14 +99,16 @@ impl LessonController {
     /// Returns the premise of the next task, which is its text without the last paragraph.
     pub(super) fn next_premise(&self) -> Option<&str> {
         let (index, _) = self.course_task()?;
-        let LessonStep::Do(next) = self.tutor().lesson().beats.get(index + 1)? else { return None };
+        let LessonStep::Do(next) = self.tutor().lesson().beats.get(index + 1)? else {
+            return None;
+        };
         next.task.rsplit_once("\n\n").map(|(premise, _)| premise)
     }
 
     /// Lists the digits of the failure classes that a task offers. Its solution's class is among
     /// them, because a lesson may use a fault before a later one explains its class.
     pub(crate) fn offered_classes(&self) -> Vec<char> {
-        let Some(lesson_index) = self.place_in_course() else { return Vec::new() };
+        let Some(lesson_index) = self.lesson_index_in_course() else { return Vec::new() };
         let Some((_, task)) = self.course_task() else { return Vec::new() };
         let (lesson_name, _) = LESSONS[lesson_index];
 
@@ -122,7 +120,7 @@ impl LessonController {
 
     /// Returns the fault that a digit injects without a menu, which only the first task has.
     pub(crate) fn direct_fault(&self, digit: char) -> Option<&FaultSpec> {
-        if !self.is_first_task() || !self.leads() {
+        if !self.is_first_task() || !self.controls_run() {
             return None;
         }
         let (_, task) = self.course_task()?;
@@ -140,13 +138,17 @@ impl LessonController {
             None if self.name == GUIDED_CASE => self.tutor().step_index() == 0,
             None => !self.tutor().is_closed(),
         };
-        if self.leads() && is_unfinished { lessons::next_in_course(&self.name) } else { None }
+        if self.controls_run() && is_unfinished {
+            lessons::next_in_course(&self.name)
+        } else {
+            None
+        }
     }
 }
 
 impl Lab {
-    /// Returns the first finding of the first property that the task's goal names and the run
-    /// violates.
+    /// Returns the violation that the task's goal asks for. If the run violates several of the
+    /// properties that the goal names, the one named first counts.
     fn goal_finding(&self) -> Option<&Finding> {
         let (_, task) = self.leading_exercise()?.course_task()?;
         let mut parts = vec![&task.goal];
@@ -161,29 +163,30 @@ impl Lab {
         None
     }
 
-    /// Selects the finding that met the goal, so that the explanation opens on it. If the
-    /// walkthrough's steps lead to that finding, selects nothing, so that it opens on the steps.
+    /// Selects the finding that met the goal, so that the explanation opens on it. If the events
+    /// that the lab has narrated lead to the finding, selects nothing, so that it opens on those.
     pub(crate) fn select_goal_finding(&mut self) {
         let Some(finding) = self.goal_finding() else { return };
         let is_first_task = self.leading_exercise().is_some_and(LessonController::is_first_task);
-        // An overload is metastable only once it outlasts its fault, and the steps end before then.
+        // An overload is metastable only once it outlasts its fault, and the narration ends sooner.
         let is_metastable = properties::is(finding, &[&metastable::KIND]);
-        let has_steps = !self.subject().steps().is_empty();
+        let has_events = !self.subject().steps().is_empty();
 
-        let steps_lead_to_finding = has_steps && !is_first_task && !is_metastable;
-        self.event = if steps_lead_to_finding { None } else { Some(finding.event) };
+        let events_lead_to_finding = has_events && !is_first_task && !is_metastable;
+        self.event = if events_lead_to_finding { None } else { Some(finding.event) };
     }
 
-    /// Selects the step of the open explanation in which the first part of the goal came about.
+    /// Selects the sentence of the open explanation at which the goal's violation happened. Without
+    /// a violation, selects the one at which the goal was reached.
     pub(crate) fn select_goal_step(&mut self) {
         let Some(exercise) = self.leading_exercise() else { return };
         let Some((_, task)) = exercise.course_task() else { return };
         let Some(goal) = exercise.tutor().named_events().get(&task.name) else { return };
 
-        let first_part_at = self.goal_finding().map_or(goal.at, |finding| finding.at);
-        // A step may be told a little after its event.
-        let latest_step_at = first_part_at + self.session.usual_message_delay();
+        let violated_at = self.goal_finding().map_or(goal.at, |finding| finding.at);
+        // A sentence may be dated a little after its event.
+        let latest_sentence_at = violated_at + self.session.usual_message_delay();
         let recap = self.why.questions.open_recap();
-        self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(latest_step_at));
+        self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(latest_sentence_at));
     }
 }

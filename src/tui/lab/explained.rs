@@ -81,7 +81,7 @@ fn add_exhibit(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, extent: Extent) -> 
             excerpt.add_event(*id, extent)
         }
         Exhibit::AffectedRequest { requests, nodes, is_delay, together_since } => {
-            let example = example_of_trouble(excerpt, requests, nodes, *is_delay, *together_since)?;
+            let example = example_request(excerpt, requests, nodes, *is_delay, *together_since)?;
             *excerpt = example.excerpt;
             Some(example.pointed)
         }
@@ -100,11 +100,11 @@ fn add_events(excerpt: &mut Excerpt<'_>, ids: &[EventId]) {
     }
 }
 
-/// Extends a copy of `base` by the first of `requests` that had trouble at `nodes`.
+/// Extends a copy of `base` by the first of `requests` that was harmed at `nodes`.
 ///
 /// With `together_since`, the example should show losses at all of `nodes`. If no request does, the
 /// nodes' first losses since that record are tried, before settling for the first request.
-fn example_of_trouble<'a>(
+fn example_request<'a>(
     base: &Excerpt<'a>,
     requests: &[(Request, Instant)],
     nodes: &[Address],

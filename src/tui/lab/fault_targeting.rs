@@ -71,18 +71,15 @@ impl Lab {
         self.is_in_exercise() && self.attempt().is_none()
     }
 
-    /// Returns the target of a gray fault. That acts only on client requests, and the node that was
-    /// hit last may have lost its clients since.
+    /// Returns the target of a gray fault. Such a fault acts only on client requests, so prefer a
+    /// node that has clients to the node that was hit last, which may have lost them since.
     pub(super) fn gray_target(&self) -> Target {
         let is_service_graph = self.session.scenario().services().is_some();
-        let has_selection = self.selection() != Selection::Nothing;
-        if self.is_target_prescribed()
-            || is_service_graph
-            || has_selection
-            || self.is_in_manual_mode()
-        {
+        let is_chosen = self.selection() != Selection::Nothing || self.is_target_prescribed();
+        if is_chosen || is_service_graph || self.is_in_manual_mode() {
             return self.target();
         }
+        // If there is a leader, or will be one, it is the node that serves the clients.
         let Some(fallback) = self.fallback_target() else { return Target::Leader };
 
         let mut serving = self.requested_nodes(SERVING_PERIOD);
@@ -127,7 +124,7 @@ impl Lab {
 
     /// Forgets the selection and the last target, so that the next fault goes to the default
     /// target.
-    pub(super) fn reset_target(&mut self) {
+    pub(in crate::tui) fn reset_target(&mut self) {
         self.aim = Selection::Nothing;
         self.mark = None;
     }
@@ -326,7 +323,7 @@ impl Lab {
 
     /// Returns why the other run cannot have a fault, such as one on a missing node.
     fn refusal_in_other_run(&self, fault: &FaultSpec) -> Option<String> {
-        let other_scenario = self.comparison()?.twin.session.scenario();
+        let other_scenario = self.comparison()?.session().scenario();
         if other_scenario.services().is_some() {
             return None;
         }
@@ -348,7 +345,7 @@ impl Lab {
     /// there is none. On a node that is alone in its domain, the fault would look like a single
     /// crash.
     fn node_in_shared_domain(&self, domain: Domain) -> Option<Address> {
-        if self.shares_domain(self.aimed()?, domain) {
+        if self.shares_domain(self.target_node()?, domain) {
             return None;
         }
         self.live_nodes().map(|node| node.address).find(|node| self.shares_domain(*node, domain))
@@ -399,11 +396,11 @@ mod tests {
             let mut lab = opened(name);
             assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
             lab.refresh();
-            let aimed = lab.aimed();
+            let aimed = lab.target_node();
             crash(&mut lab);
             assert!(lab.session.advance_to(lab.session.clock() + Span::secs(2), u64::MAX));
             lab.refresh();
-            assert_ne!(lab.aimed(), aimed, "{name}");
+            assert_ne!(lab.target_node(), aimed, "{name}");
             crash(&mut lab);
             let down =
                 lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();

@@ -1,12 +1,11 @@
-//! Plays an incident's story in the lab, and keeps the session up with it.
+//! Plays the *story* of an incident (a real outage), and keeps the session up with it.
 //!
-//! An *incident* is a model of a real outage, measured in *samples* that each represent a minute.
-//! Its *story* is the playback of those samples, which stops at each event (*step*) for a sentence.
-//! The *playhead* is the position in the story.
+//! The story is told from samples of the run, one for each minute of the outage. They are stored or
+//! simulated in advance, so the story can jump to any minute at once. The session then follows in
+//! the background, because a fault can be injected only where the session is.
 //!
-//! The story plays from samples that are stored or simulated in advance, and the session follows
-//! the playhead in the background. In a lesson or a talk it is the other way round: the session's
-//! clock decides which sample is shown.
+//! In a lesson or a talk it is the other way round: the session's clock decides which sample is
+//! shown.
 
 use super::incident_player::{IncidentPlayer, Page, STEPS_PER_SLICE, sample_at, time_of_sample};
 use crate::incidents::{Playhead, TRIP_US, failing_part};
@@ -26,6 +25,7 @@ impl Lab {
         self.user_controls_time() && is_story_page && player.selected.is_none()
     }
 
+    /// Makes the story show only the title of each event, instead of full sentences.
     #[cfg(feature = "terminal")]
     pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
         if let Some(player) = self.incident.shown_mut() {
@@ -33,7 +33,8 @@ impl Lab {
         }
     }
 
-    /// Leaves the story for the service graph, and selects the failing part if nothing is selected.
+    /// Leaves the story for the service graph, and selects the failing service if nothing is
+    /// selected.
     pub(in crate::tui) fn park_incident(&mut self) {
         if self.selection() == Selection::Nothing
             && let Some(player) = self.incident.shown_mut()
@@ -81,7 +82,7 @@ impl Lab {
     }
 
     /// Returns whether the session must be simulated ahead to learn what the story tells next.
-    fn looks_ahead(&self) -> bool {
+    fn must_simulate_ahead(&self) -> bool {
         let Some(player) = self.incident.shown() else { return false };
         let is_stored = player.stored.is_some() && self.session.commands().is_empty();
         self.user_controls_time()
@@ -89,19 +90,20 @@ impl Lab {
             && self.session.frontier().at <= player.incident.end()
     }
 
-    fn is_apart_from_story(&self) -> bool {
+    /// Returns whether the session is at another sample than the story.
+    fn is_out_of_sync(&self) -> bool {
         !self.is_in_manual_mode() && self.shown_sample() != sample_at(self.session.clock())
     }
 
     pub(super) fn has_incident_work(&self) -> bool {
-        self.looks_ahead()
-            || self.is_apart_from_story()
+        self.must_simulate_ahead()
+            || self.is_out_of_sync()
             || self.incident.shown().is_some_and(IncidentPlayer::has_work)
     }
 
     /// Moves the session a little towards the story. Returns whether it had anywhere to go.
     fn follow_story(&mut self) -> bool {
-        if !self.is_apart_from_story() {
+        if !self.is_out_of_sync() {
             return false;
         }
 
@@ -125,11 +127,11 @@ impl Lab {
     /// there.
     pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
         let last_simulated = sample_at(self.session.frontier().at.max(self.session.clock()));
-        while self.shown_sample() <= last_simulated + LAG_MAX && self.is_apart_from_story() {
+        while self.shown_sample() <= last_simulated + LAG_MAX && self.is_out_of_sync() {
             self.follow_story();
         }
         self.refresh();
-        !self.is_apart_from_story()
+        !self.is_out_of_sync()
     }
 
     /// Runs the background work until it is done or `out_of_time` returns `true`.
@@ -157,7 +159,7 @@ impl Lab {
         if player.advance_rerun() {
             return true;
         }
-        if self.looks_ahead() {
+        if self.must_simulate_ahead() {
             let is_done = self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE);
             if !is_done {
                 return true;
@@ -209,9 +211,9 @@ impl Lab {
 
         if self.running && player.pending_seek.is_none() {
             let run = player.known_run(&self.session);
-            let is_whole = player.is_whole(&self.session);
+            let in_full = player.tells_full_sentences(&self.session);
             let Span(elapsed_us) = self.pace.due(real_us);
-            player.playhead.play(&run, is_whole, elapsed_us);
+            player.playhead.play(&run, in_full, elapsed_us);
             self.stop_at_end();
         }
     }
@@ -228,7 +230,7 @@ impl Lab {
         }
 
         let run = player.known_run(&self.session);
-        if player.playhead.is_over(&run, player.is_whole(&self.session)) {
+        if player.playhead.is_over(&run, player.tells_full_sentences(&self.session)) {
             self.running = false;
             player.trip_us = None;
             if matches!(player.page, Page::Cascade | Page::Chart) {

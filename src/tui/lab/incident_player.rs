@@ -1,11 +1,10 @@
 //! The state of the incident view, and the background simulation that it needs.
 //!
-//! An *incident* is a model of a real outage, measured in *samples* that each represent a minute.
-//! Its *story* is the playback of those samples, which stops at each event (*step*) for a sentence.
-//! The *playhead* is the position in the story.
+//! An *incident* is a model of a real outage, measured in samples that each represent a minute. The
+//! view plays it as a *story*, which stops at each event for a sentence.
 //!
-//! The *baseline* is the run that models the real day. A *what-if* is a change to it that the
-//! incident's file proposes, and a *rerun* simulates one or more what-ifs.
+//! The user can also rerun the day with a *what-if*, a change that the incident's file proposes.
+//! The unchanged run is called the baseline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,10 +19,10 @@ use crate::tui::lab::repair::Repairs;
 
 /// Number of steps simulated between checks of the frame deadline.
 pub(super) const STEPS_PER_SLICE: u64 = 256;
-/// Automatic playback is slow within this many simulated seconds of the incident's nearest event.
-const NEAR_EVENT_SECS: usize = 2;
+/// Automatic playback is slow within this many samples of the incident's nearest event.
+const NEAR_EVENT_SAMPLES: usize = 2;
 /// Beyond this distance from that event, it is fast.
-const FAR_FROM_EVENT_SECS: usize = 10;
+const FAR_FROM_EVENT_SAMPLES: usize = 10;
 
 /// The page of the incident view that is shown below its header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -66,17 +65,16 @@ pub(crate) struct IncidentPlayer {
     /// selected.
     pub selected: Option<usize>,
     pub menu: WhatIfMenu,
-    /// Indices of the alternative scenarios (what-ifs) whose combined rerun is shown beside the
-    /// real incident.
+    /// Indices of the what-ifs whose combined rerun is shown beside the baseline.
     pub compared_what_ifs: Vec<usize>,
-    /// Completed reruns of the incident, keyed by the indices of the alternative scenarios
-    /// (what-ifs) applied in each.
+    /// Completed reruns of the incident, keyed by the indices of the what-ifs applied in each.
     pub completed_reruns: BTreeMap<Vec<usize>, IncidentRun>,
     /// The what-ifs that the user has run. The menu hides the others' results.
     pub revealed: BTreeSet<usize>,
     unfinished_rerun: Option<UnfinishedRerun>,
     /// The session's scenario at the last `sync`.
     scenario: Scenario,
+    /// The what-ifs that produce that scenario, or `None` if no combination of them does.
     applied_what_ifs: Option<Vec<usize>>,
     /// The settings that the user has changed in the search, if any.
     pub typed_settings: Option<String>,
@@ -86,9 +84,10 @@ pub(crate) struct IncidentPlayer {
     pub pending_seek: Option<SeekTarget>,
     /// Where the story is, unless a lesson or a talk controls time. The session follows it.
     pub playhead: Playhead,
-    /// The sample at which the session was left. If it is elsewhere, something else has moved it.
+    /// The sample to which the story last moved the session. If the session is at another sample
+    /// now, a seek or a lesson has moved it, and the story has to follow.
     pub(super) session_sample: usize,
-    /// The run of the session's scenario and seed, if that is stored.
+    /// The precomputed samples for the session's scenario and seed, if the program ships with them.
     pub(super) stored: Option<IncidentRun>,
     /// How long the request that is animated on the map has travelled, or `None` while it rests.
     pub trip_us: Option<u64>,
@@ -196,13 +195,18 @@ impl IncidentPlayer {
         self.applied_what_ifs.as_deref()
     }
 
+    /// Returns whether the user has chosen what-ifs, whose rerun is shown beside the baseline.
+    pub const fn compares_what_ifs(&self) -> bool {
+        !self.compared_what_ifs.is_empty()
+    }
+
     /// Returns the first sentence of the story.
     pub fn opening(&self) -> String {
         let incident = self.incident;
-        let shown_what_ifs = if self.compared_what_ifs.is_empty() {
-            self.applied_what_ifs().unwrap_or_default()
+        let shown_what_ifs = if self.compares_what_ifs() {
+            &self.compared_what_ifs[..]
         } else {
-            &self.compared_what_ifs
+            self.applied_what_ifs().unwrap_or_default()
         };
         match shown_what_ifs {
             [] if let Some(settings) = &self.typed_settings => {
@@ -228,7 +232,7 @@ impl IncidentPlayer {
     /// Names the settings in which the run that is shown differs from the baseline, if any.
     pub fn settings(&self) -> Option<String> {
         let incident = self.incident;
-        if !self.compared_what_ifs.is_empty() {
+        if self.compares_what_ifs() {
             return Some(incident.what_if_titles(&self.compared_what_ifs));
         }
         if let Some(repairs) = &self.repairs {
@@ -246,14 +250,13 @@ impl IncidentPlayer {
 
     /// Returns whether the run that is shown is the baseline, with no what-if, change or command.
     pub fn is_baseline(&self, session: &Session) -> bool {
-        self.compared_what_ifs.is_empty()
-            && session.commands().is_empty()
-            && matches!(self.applied_what_ifs(), Some([]))
+        let has_original_settings = matches!(self.applied_what_ifs(), Some([]));
+        has_original_settings && session.commands().is_empty() && !self.compares_what_ifs()
     }
 
     /// Returns whether the story is told in full sentences, and not just the title of each step.
     /// The sentences in the incident's file describe only the baseline.
-    pub fn is_whole(&self, session: &Session) -> bool {
+    pub fn tells_full_sentences(&self, session: &Session) -> bool {
         !self.is_brief && self.is_baseline(session)
     }
 
@@ -287,8 +290,7 @@ impl IncidentPlayer {
         self.page = page;
         self.scroll = 0;
 
-        // Tick the what-ifs that the run has already, as a slide's may, so that the user adds to
-        // them.
+        // A run from a slide may have what-ifs already. Tick them, so that the user adds to them.
         self.menu.ticked = self.applied_what_ifs().unwrap_or_default().iter().copied().collect();
     }
 
@@ -324,11 +326,10 @@ impl IncidentPlayer {
         self.pending_seek.is_some() || self.trip_us.is_some() || self.next_needed_rerun().is_some()
     }
 
-    /// Returns the next combination of alternative scenarios (what-ifs) that the screen needs and
-    /// that has not been simulated yet.
+    /// Returns the next combination of what-ifs that the screen needs and has not been simulated.
     fn next_needed_rerun(&self) -> Option<Vec<usize>> {
         let is_missing = |what_ifs: &[usize]| !self.completed_reruns.contains_key(what_ifs);
-        if !self.compared_what_ifs.is_empty() && is_missing(&self.compared_what_ifs) {
+        if self.compares_what_ifs() && is_missing(&self.compared_what_ifs) {
             return Some(self.compared_what_ifs.clone());
         }
 
@@ -376,7 +377,7 @@ impl IncidentPlayer {
         session: &Session,
         user_controls_time: bool,
     ) -> Option<Playhead> {
-        let is_whole = user_controls_time && self.is_whole(session);
+        let in_full = user_controls_time && self.tells_full_sentences(session);
         let current = if user_controls_time {
             self.playhead
         } else {
@@ -389,13 +390,13 @@ impl IncidentPlayer {
                 None
             }
             SeekTarget::Sample(sample) => Some(Playhead::at(run, sample)),
-            SeekTarget::NextStep => match current.next(run, is_whole) {
+            SeekTarget::NextStep => match current.next(run, in_full) {
                 Some(next) => Some(next),
                 None if user_controls_time && !run.is_over() => None,
                 None => Some(Playhead::at(run, run.incident.last_sample())),
             },
             SeekTarget::PreviousStep => {
-                let previous = current.previous(run, is_whole);
+                let previous = current.previous(run, in_full);
                 Some(previous.unwrap_or_else(|| self.playhead_at_opening(run, 0)))
             }
             SeekTarget::Opening => Some(self.playhead_at_opening(run, self.opening_sample(run)?)),
@@ -404,8 +405,7 @@ impl IncidentPlayer {
 
     /// Returns the sample at which the story of `run` begins, or `None` until that is simulated.
     pub(super) fn opening_sample(&self, run: &IncidentRun) -> Option<usize> {
-        let has_other_settings =
-            !self.compared_what_ifs.is_empty() || self.typed_settings.is_some();
+        let has_other_settings = self.compares_what_ifs() || self.typed_settings.is_some();
         if has_other_settings {
             return match run.divergence(&run.incident.actual_run()) {
                 Some(sample) => Some(sample),
@@ -426,8 +426,8 @@ impl IncidentPlayer {
         let timeline = self.known_run(session).timeline();
         let event_samples = timeline.iter().map(|event| event.sample).filter(|sample| *sample > 0);
         match event_samples.map(|sample| sample.abs_diff(now)).min() {
-            Some(distance) if distance <= NEAR_EVENT_SECS => EventProximity::High,
-            Some(distance) if distance > FAR_FROM_EVENT_SECS => EventProximity::Low,
+            Some(distance) if distance <= NEAR_EVENT_SAMPLES => EventProximity::High,
+            Some(distance) if distance > FAR_FROM_EVENT_SAMPLES => EventProximity::Low,
             _ => EventProximity::Normal,
         }
     }

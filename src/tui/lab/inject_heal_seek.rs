@@ -66,7 +66,7 @@ impl Lab {
         if !starts_branch {
             return None;
         }
-        self.keep_only_shared(&saved_commands);
+        self.limit_saved_to_common_prefix(&saved_commands);
         self.forget_old_branch(first_new_record);
         let announces_branch = !self.is_in_talk() && self.incident.shown().is_none();
         announces_branch.then(|| self.session.branch().to_owned())
@@ -76,7 +76,7 @@ impl Lab {
     fn note_command(&mut self, command: &RunCommand) {
         let is_plain_lab = self.user_controls_time() && self.incident.shown().is_none();
         if self.is_in_manual_mode() || command.sentence().is_some() {
-            self.mark_action();
+            self.add_undo_point();
         } else if is_plain_lab && matches!(command, RunCommand::Inject { .. }) {
             self.pacing.last_injection = Some(self.session.clock());
         }
@@ -165,11 +165,11 @@ impl Lab {
             .collect();
 
         let branch_message = self.heal_faults(&ids);
-        branch_message.or_else(|| Some(self.all_healed().to_owned()))
+        branch_message.or_else(|| Some(self.all_healed_message().to_owned()))
     }
 
     /// Says that the last fault is healed, which does not end an incident.
-    pub(crate) fn all_healed(&self) -> &'static str {
+    pub(crate) fn all_healed_message(&self) -> &'static str {
         match self.incident.player() {
             None => "All faults are healed.",
             Some(_) if self.repairable_incident().is_some() => "Your own faults are healed.",
@@ -346,7 +346,7 @@ impl Lab {
         self.running = false;
         let saved_commands = self.saved_commands();
         self.session.switch_branch(index);
-        self.keep_only_shared(&saved_commands);
+        self.limit_saved_to_common_prefix(&saved_commands);
         self.restart_comparison();
 
         // The selected event and the explanations belong to the previous branch.

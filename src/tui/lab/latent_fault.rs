@@ -56,12 +56,11 @@ impl Lab {
     }
 
     /// Returns whether a latent fault has triggers left to try.
-    pub(super) fn seeks_trigger(&self) -> bool {
+    pub(super) fn is_searching_for_trigger(&self) -> bool {
         let Some(LatentFault { fault, .. }) = self.latent_fault() else { return false };
-        let shows_advice = self.user_controls_time()
-            && !self.is_in_manual_mode()
-            && !self.is_comparing()
-            && self.incident.shown().is_none();
+        let is_other_view =
+            self.is_in_manual_mode() || self.is_comparing() || self.incident.shown().is_some();
+        let shows_advice = self.user_controls_time() && !is_other_view;
         // Most faults act within milliseconds, so the search waits to see whether this one does.
         let has_waited = self.session.clock() >= fault.at + TOLERATED_AFTER;
         shows_advice && has_waited && !self.search_for(fault).is_some_and(TriggerSearch::is_over)
@@ -69,7 +68,7 @@ impl Lab {
 
     /// Tries the next trigger.
     pub(super) fn search_trigger(&mut self) {
-        if !self.seeks_trigger() {
+        if !self.is_searching_for_trigger() {
             return;
         }
         let Some(LatentFault { fault, node }) = self.latent_fault() else { return };

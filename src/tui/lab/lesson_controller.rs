@@ -4,11 +4,8 @@
 //! The tutor decides what a lesson asks and how answers are graded. This module maps keys to its
 //! inputs.
 //!
-//! An *exercise* is a lesson that runs in the lab, such as a task, a review or the exam. The
-//! course's other lessons have a screen of their own. An exercise *leads* while it controls the
-//! run, which is until the learner leaves it for free play. An *offer* is an input that the current
-//! page accepts. A task of the course also has an *attempt*, which holds back the result until the
-//! learner has watched their fault play out.
+//! A lesson that runs in the lab in this way is an *exercise*, such as a task, a review or the
+//! exam. It controls the run until the learner leaves it to experiment freely.
 
 use std::collections::VecDeque;
 
@@ -45,7 +42,8 @@ pub struct LessonController {
     /// The lesson page that is currently shown.
     pub page: Page,
     pub(super) tutor: Tutor,
-    /// Set while the step is a task of the course, or its explanation.
+    /// Set while the step is a task of the course, or its explanation. It holds back the result
+    /// until the learner has watched their fault play out.
     pub(super) attempt: Option<Attempt>,
     /// The error in the lesson's file, if an edit made it invalid.
     pub(crate) file_error: Option<String>,
@@ -83,7 +81,8 @@ struct NextLesson {
     announcement: String,
 }
 
-/// Returns the command for a lesson's input. Answers and trials have none: the page labels them.
+/// Returns the command for a lesson's input. Answers and probes have none, because the page
+/// names their keys.
 pub(crate) const fn command_for(input: &Input) -> Option<Command> {
     Some(match input {
         Input::Next | Input::Reason(_) => Command::OPEN,
@@ -172,7 +171,7 @@ impl LessonController {
         if self.next.is_none() {
             self.next = Some(self.find_next_lesson());
         }
-        if !self.leads() {
+        if !self.controls_run() {
             return;
         }
 
@@ -216,7 +215,7 @@ impl LessonController {
 
     /// Returns the attempt at a task of the course, unless the learner has left that for the lab.
     pub(crate) fn attempt(&self) -> Option<&Attempt> {
-        if self.leads() { self.attempt.as_ref() } else { None }
+        if self.controls_run() { self.attempt.as_ref() } else { None }
     }
 
     /// Reveals hints until `count` are shown.
@@ -267,7 +266,7 @@ impl LessonController {
     /// Advances the run towards `target`, stopping early if the current lesson step completes.
     /// Returns `false` if `moves_max` simulation steps were not enough.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
-        // The walkthrough of an attempt may go on after its goal.
+        // The narration of an attempt may go on after the goal is reached.
         if self.attempt().is_some() && self.tutor.is_closed() {
             return session.advance_to(target, moves_max);
         }
@@ -300,11 +299,11 @@ impl LessonController {
         // Ignore the error if the lesson rejects the command, because the user was already told why
         // when they pressed the key.
         let _ = self.tutor.apply(session, command);
-        if self.leads() && self.has_missed_goal(session) {
+        if self.controls_run() && self.has_missed_goal(session) {
             // There may be no hint left.
             let _ = self.tutor.step(session, Input::Hint);
         }
-        self.runs()
+        self.lets_time_run()
     }
 
     /// Checks whether the current lesson step is complete after the user has stepped through the
@@ -313,7 +312,7 @@ impl LessonController {
         self.tutor.judge(session);
     }
 
-    /// Returns the answer or the trial that the current page labels with the key `code`, if any.
+    /// Returns the answer or the probe that the current page labels with the key `code`, if any.
     pub(crate) fn choice_for_key(&self, code: Code) -> Option<Input> {
         match code {
             Code::Char(digit @ '1'..='9') => {
@@ -337,7 +336,7 @@ impl LessonController {
     /// Returns whether `command` does something on the current page.
     pub(crate) fn offers(&self, command: Command) -> bool {
         match command {
-            Command::Glossary => self.leads(),
+            Command::Glossary => self.controls_run(),
             Command::Practise => self.offered_practice().is_some(),
             Command::SkipTask => self.after_skipping().is_some() && !self.leads_to_case,
             Command::OpenIncident => self.incident().is_some(),
@@ -353,7 +352,7 @@ impl LessonController {
     /// Returns the name of the incident that the current page offers, if any.
     pub(crate) fn incident(&self) -> Option<&str> {
         let LessonStep::End(end) = self.tutor.current_step() else { return None };
-        if self.leads() { end.incident.as_deref() } else { None }
+        if self.controls_run() { end.incident.as_deref() } else { None }
     }
 
     /// Returns whether the lesson controls the run, as opposed to free play.
@@ -399,7 +398,7 @@ impl LessonController {
 
     /// Returns whether the lesson has ended and the learner is not in free play.
     pub fn is_over(&self) -> bool {
-        self.tutor.is_over() && self.leads()
+        self.tutor.is_over() && self.controls_run()
     }
 
     /// Returns a message about what the learner must do before continuing.
@@ -424,7 +423,7 @@ impl LessonController {
 impl Lab {
     /// Returns the lesson that controls the run, unless the learner has left it for the lab.
     pub(in crate::tui) fn leading_exercise(&self) -> Option<&LessonController> {
-        self.exercise().filter(|exercise| exercise.leads())
+        self.exercise().filter(|exercise| exercise.controls_run())
     }
 
     /// Returns whether the user controls time, rather than a lesson or a talk.
@@ -470,12 +469,13 @@ impl Lab {
     /// Resets the selection, scrolling and cached explanations after the lesson has moved or
     /// replaced the run.
     pub(crate) fn reset_view(&mut self) {
-        // Only a current page says whether the learner has left the lesson for the lab.
+        // Refresh the page first, because `sync_attempt` reads from it whether the learner has left
+        // the lesson for the lab.
         if let Some(exercise) = &mut self.guide {
             exercise.refresh(&self.session);
         }
         self.sync_attempt();
-        self.running = self.exercise().is_some_and(LessonController::runs);
+        self.running = self.exercise().is_some_and(LessonController::lets_time_run);
         if let Some(exercise) = self.exercise()
             && let Some(node) = exercise.tutor.selects(&self.session)
         {
@@ -496,8 +496,7 @@ impl Lab {
         // Discard cached explanations of failures. They are looked up by event ID, and the same ID
         // can denote a different event in the new run.
         self.chains = Vec::new();
-        self.inquiry = None;
-        self.helps = None;
+        self.cancel_analysis();
 
         self.mark_all_logged();
         self.refresh();

@@ -1,11 +1,8 @@
-//! Manual mode: moves a run whose clock is stopped, by one message, one line of a script or one
-//! sentence.
+//! Manual mode: moves a run whose clock is stopped, by one message or one line of a script.
 //!
-//! A *sentence* is a command in the script language, such as one that delivers a message or fires a
-//! timer. A script is a list of them, and the user can type their own. A *rule* is a sentence that
-//! applies to the messages that follow from an action. The `Director` carries sentences out, and
-//! its *cues* are the lines that have not begun. The run is *quiet* when nothing more will happen
-//! until the next sentence.
+//! A line of a script is a `Sentence`, such as one that delivers a message or fires a timer. The
+//! user can type their own. The session's `Director` carries sentences out. The run is *quiet* when
+//! nothing more will happen until the next one.
 
 use super::Lab;
 use super::clock::STEPS_PER_SLICE;
@@ -28,6 +25,7 @@ const ROUND_MESSAGES_MAX: usize = 500;
 pub(in crate::tui) struct ManualState {
     /// An index into `Session::waiting`. Without one, the next message to arrive is selected.
     pub selected: Option<usize>,
+    /// Whether the nodes are drawn as cards, instead of as a sequence diagram.
     pub shows_stage: bool,
     /// The rows by which the user has scrolled the diagram.
     pub scroll: isize,
@@ -56,8 +54,8 @@ pub(super) struct UndoPoint {
     next_record: EventId,
 }
 
-/// Returns whether a script's nodes are still starting. No line causes what they do then, and it
-/// would take up the first key press.
+/// Returns whether a script's nodes are still starting. The lab skips start-up, so that the user's
+/// first key press plays the script's first action.
 fn is_starting(director: &Director) -> bool {
     let Some(next_line) = director.cues.front() else { return false };
     matches!(next_line.sentence, Sentence::Start { .. }) || !director.is_quiet()
@@ -72,12 +70,13 @@ fn is_writing_to_disk(director: &Director) -> bool {
 
 /// Returns whether a script has begun any line other than those that start its nodes.
 fn is_past_setup(director: &Director) -> bool {
-    director.begun.iter().any(|(cue, _)| !matches!(cue.sentence, Sentence::Start { .. }))
+    director.begun.iter().any(|(line, _)| !matches!(line.sentence, Sentence::Start { .. }))
 }
 
-/// Returns the first record of the latest line that is an action, and not a rule.
+/// Returns the first record of the latest action, such as a request. A line that is a rule, such as
+/// one that drops a message, belongs to the action before it.
 fn start_of_current_line(director: &Director) -> Option<EventId> {
-    let (_, first_record) = director.begun.iter().rfind(|(cue, _)| !cue.sentence.is_rule())?;
+    let (_, first_record) = director.begun.iter().rfind(|(line, _)| !line.sentence.is_rule())?;
     Some(*first_record)
 }
 
@@ -95,7 +94,7 @@ impl Lab {
         self.session.is_directed() && self.user_controls_time()
     }
 
-    /// Returns whether the main key plays the script, and does not deliver a message.
+    /// Returns whether Enter plays the script, instead of delivering the selected message.
     pub(in crate::tui) fn follows_script(&self) -> bool {
         if self.manual.selected.is_some() {
             return false;
@@ -108,7 +107,8 @@ impl Lab {
         if self.session.director().is_some_and(|director| !director.cues.is_empty()) {
             return true;
         }
-        // A sentence of the user's is a cue too, but the script has no line at its time.
+        // The next input may be a sentence that the user has typed. It is a line of the script only
+        // if the script has one at that time.
         let Some(next) = self.session.next_input() else { return false };
         ScriptLine::from_input(&next.input).is_some()
             && self.session.scenario().script().any(|line| line.at.0 == next.at.0)
@@ -119,7 +119,7 @@ impl Lab {
     }
 
     /// Pauses a new run of a script before its first action.
-    pub(in crate::tui) fn cue_script(&mut self) {
+    pub(in crate::tui) fn skip_script_setup(&mut self) {
         let has_started = self.session.position().moves > 0;
         if has_started || !self.session.scenario().is_scripted() || !self.user_controls_time() {
             return;
@@ -143,7 +143,7 @@ impl Lab {
     pub(in crate::tui) fn selected_member(&self) -> Address {
         match self.selection() {
             Selection::Member(member) => member,
-            _ => self.aimed().unwrap_or(Address::Node(1)),
+            _ => self.target_node().unwrap_or(Address::Node(1)),
         }
     }
 
@@ -202,8 +202,13 @@ impl Lab {
         Ok(())
     }
 
-    /// Carries out a rule and the action that triggers it, which `undo` takes back together.
-    pub(in crate::tui) fn say_both(&mut self, rule: &str, action: &str) -> Result<(), String> {
+    /// Carries out a rule, such as "crash the receiver after the next such message", and the action
+    /// that triggers it. `undo` takes both back together.
+    pub(in crate::tui) fn apply_rule_and_action(
+        &mut self,
+        rule: &str,
+        action: &str,
+    ) -> Result<(), String> {
         self.apply_sentence(rule)?;
         let undo_points = self.manual.history.len();
         let result = self.apply_sentence(action);
@@ -215,14 +220,14 @@ impl Lab {
     pub(in crate::tui) fn begin_action(&mut self) {
         let saved = self.saved_commands();
         self.session.forget_undone();
-        self.keep_only_shared(&saved);
+        self.limit_saved_to_common_prefix(&saved);
         let next_record = self.session.next_record();
         self.chains.retain(|chain| chain.finding.event < next_record);
-        self.mark_action();
+        self.add_undo_point();
     }
 
     /// Records an undo point. Unlike `begin_action`, this keeps what was undone.
-    pub(super) fn mark_action(&mut self) {
+    pub(super) fn add_undo_point(&mut self) {
         self.manual.history.push(UndoPoint {
             moves: self.session.position().moves,
             selected: self.manual.selected,

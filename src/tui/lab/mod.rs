@@ -3,10 +3,6 @@
 //! `Lab` holds that state, and the submodules add its methods by feature. The application calls
 //! `Lab::tick` to advance playback and background work, and `Lab::refresh` after each change. The
 //! user commands that change the run are in `inject_heal_seek`.
-//!
-//! A *finding* is an error or a violation that a property checker reports. A *milestone* is a
-//! notable event, such as a fault or an election. A *talk* is a presentation that plays runs on its
-//! slides, and an *incident* is a model of a real outage.
 
 mod accessors;
 mod analysis;
@@ -19,12 +15,16 @@ pub(crate) mod choose_overview;
 mod clock;
 mod comparison;
 pub(crate) mod comparison_menu;
+mod comparison_result;
 pub mod comparison_run;
 mod course_task;
+mod evidence;
 pub(crate) mod explained;
 mod fault_targeting;
 mod follower;
 mod from_slide;
+mod headline;
+mod hint;
 mod incident_playback;
 pub(crate) mod incident_player;
 mod inject_heal_seek;
@@ -39,10 +39,13 @@ mod panes;
 pub mod playback_speed;
 pub(crate) mod questions;
 mod recap;
+mod recap_title;
 pub mod remedy_search;
 pub(crate) mod repair;
 mod saved;
+mod script_warning;
 pub(crate) mod setting_form;
+mod shot_planning;
 pub mod status_line;
 mod subject;
 mod time_travel;
@@ -117,7 +120,8 @@ pub struct Lab {
     /// Number of user commands, from the first, that are already saved. If the run has more
     /// commands than this, leaving it requires confirmation.
     pub kept: usize,
-    /// Number of simulation steps that are already saved. Delivering a message is no command.
+    /// Number of simulation steps that are already saved. In manual mode, delivering a message adds
+    /// steps but no command.
     saved_steps: u64,
     /// The selected trace record, if any.
     pub event: Option<EventId>,
@@ -154,7 +158,7 @@ pub struct Lab {
     pub asked: Vec<String>,
     /// The lesson that controls the run, if any.
     pub guide: Option<Box<LessonController>>,
-    /// The times between which a talk plays this run, if a talk opened it.
+    /// The times between which a talk (a prepared presentation) plays this run, if one opened it.
     pub cue: Option<PlaybackBounds>,
     /// The state of the incident view, if the run models a real-world incident.
     pub(super) incident: IncidentMode,
@@ -174,7 +178,7 @@ pub struct Lab {
     /// Whether the inspector was opened from the overview, to which Esc then returns.
     pub(super) is_inspecting: bool,
     pub(super) manual: manual::ManualState,
-    /// The exercise that the user is working on.
+    /// The task that a talk has set as homework, if the user is working on it in this run.
     pub(super) homework: Option<Homework>,
 }
 
@@ -200,7 +204,14 @@ pub(super) struct RecordingLimits {
     pub end: Option<Instant>,
 }
 
-/// The runs that an older talk shows beside this one.
+impl RecordingLimits {
+    /// Returns whether playback is being recorded up to a fixed end.
+    const fn is_recording_with_end(&self) -> bool {
+        self.end.is_some()
+    }
+}
+
+/// The runs that a talk without slides shows beside this one.
 #[derive(Debug, Default)]
 pub(super) struct TalkRuns {
     pub main_label: String,
@@ -283,7 +294,7 @@ impl Lab {
         self.faults = self.session.faults();
 
         self.check_narration();
-        self.check_plans();
+        self.drop_outdated_shots();
         self.advance_talk_runs();
         if self.marks_causes() {
             self.attribution.follow(&Assessment::with_scene(&self.session, &self.scene));
@@ -312,12 +323,15 @@ impl Lab {
         }
     }
 
-    /// Returns whether there are faults to mark. Lessons and slides name the causes themselves, and
-    /// an incident has a screen of its own.
+    /// Returns whether the overview should mark which faults are causes. Lessons and slides name
+    /// the causes themselves, and an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
         let is_taught = self.leading_exercise().is_some() && self.attempt().is_none();
         let are_causes_named = self.is_in_talk() || is_taught;
-        !self.faults.is_empty() && !are_causes_named && self.incident.shown().is_none()
+        if are_causes_named || self.incident.shown().is_some() {
+            return false;
+        }
+        !self.faults.is_empty()
     }
 
     pub(super) fn toggle_running(&mut self) {
@@ -337,17 +351,17 @@ impl Lab {
             || self.jump.is_some()
             || self.pacing.narrator.is_searching()
             || self.why.is_waiting
-            || self.inquiry.is_some()
+            || self.is_analysing()
             || self.attribution.is_busy()
-            || self.seeks_help()
-            || self.seeks_trigger()
+            || self.is_searching_for_fix()
+            || self.is_searching_for_trigger()
             || self.waits_for_other()
             || self.has_incident_work()
     }
 
     /// Returns whether the comparison run is still catching up.
     pub fn waits_for_other(&self) -> bool {
-        self.comparison().is_some_and(|comparison| !comparison.is_there(&self.session))
+        self.comparison().is_some_and(|comparison| !comparison.has_caught_up_with(&self.session))
     }
 
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
@@ -370,7 +384,7 @@ impl Lab {
 
     /// Returns whether the lesson has paused the run to wait for the learner.
     pub fn held_by_lesson(&self) -> bool {
-        self.exercise().is_some_and(|exercise| !exercise.runs())
+        self.exercise().is_some_and(|exercise| !exercise.lets_time_run())
     }
 
     /// Returns the least simulated time for which a message is on screen, so that the eye can
@@ -421,7 +435,8 @@ impl Lab {
         unhealed.map(|(fault, _)| fault)
     }
 
-    /// Iterates over the milestones before the current position, newest first.
+    /// Iterates over the milestones (notable events, such as a fault or an election) before the
+    /// current position, newest first.
     fn past_milestones(&self) -> impl Iterator<Item = &Milestone> {
         let next_record = self.session.next_record();
         self.session.milestones().rev().skip_while(move |milestone| milestone.record >= next_record)

@@ -1,20 +1,18 @@
-//! Finds the walkthrough of the latest fault or repair (the *occasion*), and plays it.
+//! Finds the *walkthrough* of the latest fault or repair, and plays it.
 //!
-//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
-//! *verdict* on the outcome. A *shot* is the plan for animating the messages of one *topic*, such
-//! as a request or an election. The walkthrough's shots replace those that the `follower` would
-//! choose.
+//! A walkthrough shows the two to four key events that follow, one at a time, and then a verdict on
+//! the outcome. After the leader crashes, for example, it shows the election of the next one.
 //!
-//! `check_narration` notices a new occasion, `search_walkthrough` runs a copy of the session ahead
-//! to find the events, and `play_walkthrough` paces the clock. The stages are:
+//! `check_narration` notices a new fault or repair, `search_walkthrough` runs a copy of the session
+//! ahead to find the events, and `play_walkthrough` paces the clock. The stages are:
 //!
 //! ```text
 //! with events:     Events(0) -> ... -> Events(n) -> Verdict -> Past
 //! without events:  Waiting -> Past
 //! ```
 //!
-//! What is told depends on the clock, so a rewound or replayed run tells the same. All real times
-//! are in microseconds.
+//! The stage depends on the simulated clock, so a rewound or replayed run shows the same
+//! walkthrough. All real times are in microseconds.
 
 use super::Lab;
 use super::follower::READING_US;
@@ -39,10 +37,10 @@ const STEPS_MAX: u64 = 50_000;
 
 /// The latest fault or repair of a run.
 #[derive(Debug, PartialEq)]
-struct LatestOccasion {
-    occasion: FaultChange,
+struct LatestChange {
+    change: FaultChange,
     branch: String,
-    /// Whether there has been another input since, which would change the events too.
+    /// Whether another input has followed. Later events could then be the result of either.
     is_overtaken: bool,
 }
 
@@ -56,11 +54,12 @@ struct Search {
 
 #[derive(Debug, Default)]
 pub(super) struct Narrator {
-    /// The occasion for which a walkthrough was last sought.
-    examined: Option<LatestOccasion>,
-    /// Whether it was too late then to look for events.
+    /// The fault or repair for which a walkthrough was last sought.
+    examined: Option<LatestChange>,
+    /// Whether that walkthrough has no events because the run was already past them.
     was_late: bool,
     search: Option<Search>,
+    /// The animations of the walkthrough's events, in order.
     shots: Vec<Shot>,
     pub narration: Option<Narration>,
     /// The time for which the fault itself, the latest event or the verdict has been shown.
@@ -84,10 +83,10 @@ impl Narrator {
         self.narration.as_ref().is_some_and(Narration::has_verdict)
     }
 
-    /// Returns the fault whose repair is the subject, if a repair is.
+    /// Returns the healed fault, if the walkthrough is about a repair.
     pub fn repaired(&self) -> Option<FaultId> {
-        let occasion = &self.examined.as_ref()?.occasion;
-        occasion.is_repair.then_some(occasion.fault.id)
+        let change = &self.examined.as_ref()?.change;
+        change.is_repair.then_some(change.fault.id)
     }
 
     fn begin(&mut self, walkthrough: Walkthrough, now: Instant) {
@@ -110,7 +109,8 @@ impl Narrator {
         self.shown_us = 0;
     }
 
-    /// Makes the verdict wait until `at`. Without events to tell, it comes no later either.
+    /// Postpones the verdict until `at`. If the walkthrough has no events, this may also bring the
+    /// verdict forward.
     pub fn move_verdict(&mut self, at: Instant) {
         if let Some(Narration { walkthrough, .. }) = &mut self.narration
             && (walkthrough.events.is_empty() || walkthrough.verdict_at < at)
@@ -157,43 +157,43 @@ fn next_stage(narration: &Narration, now: Instant, shown_us: u64) -> Option<Prog
 
 impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
-    fn latest_occasion(&self) -> Option<LatestOccasion> {
+    fn latest_change(&self) -> Option<LatestChange> {
         let tour = ProtocolExperiments::of(&self.session)?;
-        let occasion = FaultChange::latest(&self.session)?;
+        let change = FaultChange::latest(&self.session)?;
 
-        // Skip a scheduled fault in a scenario with other settings, which is meant to show
-        // something else. A recording has time for a walkthrough only if the run has a single
-        // input.
-        let is_plain = occasion.fault.is_users() || tour.has_default_settings(&self.session);
-        let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
-        if !is_plain || !has_time {
+        // A scenario that schedules a fault and also changes settings is about those settings.
+        if !change.fault.is_users() && !tour.has_default_settings(&self.session) {
+            return None;
+        }
+        // A recording has time for a walkthrough only if the run has a single input.
+        if self.limits.is_recording_with_end() && self.session.journal().len() != 1 {
             return None;
         }
 
         let mut later_inputs =
-            self.session.past_inputs().iter().filter(|timed| timed.at > occasion.at);
+            self.session.past_inputs().iter().filter(|timed| timed.at > change.at);
         let is_overtaken = later_inputs.any(|timed| {
             ScriptLine::from_input(&timed.input).is_none_or(|cue| !cue.sentence.only_moves_clock())
         });
-        Some(LatestOccasion { occasion, branch: self.session.branch().to_owned(), is_overtaken })
+        Some(LatestChange { change, branch: self.session.branch().to_owned(), is_overtaken })
     }
 
     /// Returns whether the latest fault or repair ends in a verdict.
     pub(super) fn gives_verdict(&self) -> bool {
-        self.latest_occasion().is_some()
+        self.latest_change().is_some()
     }
 
-    /// Drops the walkthrough of an earlier occasion, and begins the search for that of a new one.
+    /// Drops the walkthrough of an earlier change, and begins the search for that of a new one.
     pub(super) fn check_narration(&mut self) {
-        let latest = self.latest_occasion();
+        let latest = self.latest_change();
         let now = self.session.clock();
         let is_late = latest.as_ref().is_some_and(|latest| {
-            latest.is_overtaken || now > latest.occasion.horizon(&self.session)
+            latest.is_overtaken || now > latest.change.horizon(&self.session)
         });
 
-        // After a rewind, there is time for the events that it was too late for.
-        let has_time_again = self.pacing.narrator.was_late && !is_late;
-        if latest == self.pacing.narrator.examined && !has_time_again {
+        // If the user has rewound to before events that were missed, search for them after all.
+        let is_early_again = self.pacing.narrator.was_late && !is_late;
+        if latest == self.pacing.narrator.examined && !is_early_again {
             return;
         }
 
@@ -203,28 +203,29 @@ impl Lab {
         }
         let Some(latest) = latest else { return };
         if is_late {
-            let walkthrough = Walkthrough::without_events(&self.session, latest.occasion.clone());
+            let walkthrough = Walkthrough::without_events(&self.session, latest.change.clone());
             self.pacing.narrator.begin(walkthrough, now);
         } else {
-            self.pacing.narrator.search = Some(self.walkthrough_search(&latest.occasion));
+            self.pacing.narrator.search = Some(self.walkthrough_search(&latest.change));
         }
         self.pacing.narrator.was_late = is_late;
         self.pacing.narrator.examined = Some(latest);
     }
 
-    /// Prepares the search for the events that follow `occasion`. It ends before the next input.
-    fn walkthrough_search(&self, occasion: &FaultChange) -> Search {
-        let history = self.session.fault_history(occasion.fault.id);
+    /// Prepares the search for the events that follow `change`. It ends before the next input.
+    fn walkthrough_search(&self, change: &FaultChange) -> Search {
+        let history = self.session.fault_history(change.fault.id);
         let first_record = match history.healed {
-            Some(healed) if occasion.is_repair => healed.record,
+            Some(healed) if change.is_repair => healed.record,
             _ => history.injected,
         };
 
-        let mut end = occasion.horizon(&self.session);
-        // A recording that ends before the restart has only the crash to tell.
+        let mut end = change.horizon(&self.session);
+        // Do not look beyond a recording that ends before the fault does. If a node restarts only
+        // after the recording, for example, show just its crash.
         if let Some(recording_end) = self.limits.end
-            && let Some(downtime) = lasts(&occasion.fault.spec)
-            && recording_end < occasion.at + downtime
+            && let Some(downtime) = lasts(&change.fault.spec)
+            && recording_end < change.at + downtime
         {
             end = end.min(recording_end);
         }
@@ -246,7 +247,7 @@ impl Lab {
     pub(super) fn search_walkthrough(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let narrator = &mut self.pacing.narrator;
         let Some(Search { forecast, end }) = &mut narrator.search else { return };
-        let Some(LatestOccasion { occasion, .. }) = &narrator.examined else { return };
+        let Some(LatestChange { change, .. }) = &narrator.examined else { return };
 
         let steps_max = self.session.position().moves + STEPS_MAX;
         while forecast.end() < *end && forecast.steps() < steps_max {
@@ -257,9 +258,9 @@ impl Lab {
         }
 
         let waited_us = narrator.shown_us;
-        let (walkthrough, shots) = forecast.walkthrough(occasion.clone(), waited_us);
+        let (walkthrough, shots) = forecast.walkthrough(change.clone(), waited_us);
         if let Some(lab_experiment) = walkthrough.lab_experiment {
-            let fault = occasion.fault.clone();
+            let fault = change.fault.clone();
             self.tour_progress.shown.push(ShownLabExperiment { fault, lab_experiment });
         }
         if !shots.is_empty() {
@@ -292,8 +293,8 @@ impl Lab {
         let Some(narration) = &narrator.narration else {
             return narrator.is_searching();
         };
-        // A transaction with two different outcomes stays in the picture, unless an input is to
-        // come.
+        // Keep showing a transaction that committed on one node and aborted on another, unless
+        // another input is scheduled.
         let is_pinned = self.session.facts().runs_transactions
             && narration.walkthrough.is_unsafe
             && self.session.next_input().is_none();
@@ -316,13 +317,13 @@ impl Lab {
         }
 
         // Participants remember how a transaction ended, so its picture never goes out of date.
-        let is_lasting = self.session.facts().runs_transactions
+        let keeps_last_shot = self.session.facts().runs_transactions
             && (walkthrough.lab_experiment.is_some() || walkthrough.is_unsafe);
         let are_events_read = *stage == Progress::Events(walkthrough.events.len())
             && narrator.shown_us >= LAST_EVENT_US;
         let verdict_at = walkthrough.verdict_at;
         if !are_events_read || now >= verdict_at {
-            let shot = is_lasting.then(|| last_shot.clone());
+            let shot = keeps_last_shot.then(|| last_shot.clone());
             return Some(self.play_shot(shot, real_us));
         }
 
@@ -334,7 +335,7 @@ impl Lab {
             // later.
             self.pacing.follower.focus.shot = None;
         }
-        if !is_lasting {
+        if !keeps_last_shot {
             self.leave_shots();
         }
         self.pace.catch_up(gap, HURRY_US);

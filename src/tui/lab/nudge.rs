@@ -12,10 +12,10 @@ use crate::narration::walkthrough::VERDICT_PERIOD;
 use crate::sim::Instant;
 
 impl Lab {
-    /// Returns the number of the comparison that is shown, if it has one.
+    /// Returns the numeric setting in which the runs on the screen differ, if there is one.
     pub(crate) fn compared_number(&self) -> Option<&Dial> {
         let is_shown = match self.incident.shown() {
-            Some(player) => player.compared_what_ifs.is_empty(),
+            Some(player) => !player.compares_what_ifs(),
             None => self.is_comparing(),
         };
         if is_shown { self.compared.dial.as_ref() } else { None }

@@ -58,7 +58,7 @@ impl Lab {
             return;
         }
         // In the sequence diagram, open the selected event, or close it again.
-        if self.shows_rows() && self.event.is_some() {
+        if self.shows_sequence_diagram() && self.event.is_some() {
             let is_open = self.picture == Picture::SpaceTime(self.event);
             let opened_event = if is_open { None } else { self.event };
             self.picture = Picture::SpaceTime(opened_event);
@@ -68,7 +68,7 @@ impl Lab {
         // On the overview, the target of the next fault replaces a missing selection.
         if !self.details
             && self.shown_target() == Selection::Nothing
-            && let Some(node) = self.aimed()
+            && let Some(node) = self.target_node()
         {
             self.select(Selection::Member(node));
         }

@@ -181,7 +181,7 @@ impl PlaybackSpeed {
     /// Notes that a shot times the ticks, with its messages this many times slower than real time.
     /// Does nothing if the user set the speed.
     pub(super) fn slow_down(&mut self, slowdown: u64, recommended: RecommendedSpeed) {
-        if self.is_by_hand() {
+        if self.is_fixed() {
             return;
         }
         self.chosen = SPEEDS.iter().position(|ratio| ratio.real <= slowdown).unwrap_or(REAL_TIME);
@@ -191,14 +191,14 @@ impl PlaybackSpeed {
 
     /// Returns whether the user has chosen a speed above real time, at which nothing can be
     /// followed.
-    pub(super) const fn is_racing(&self) -> bool {
-        self.is_by_hand() && self.chosen > REAL_TIME
+    pub(super) const fn is_fixed_above_real_time(&self) -> bool {
+        self.is_fixed() && self.chosen > REAL_TIME
     }
 
     /// Plays in real time, or faster if `span` would otherwise take longer than `real_us`. Does
     /// nothing if the user set the speed.
     pub(super) fn catch_up(&mut self, span: Span, real_us: u64) {
-        if self.is_by_hand() {
+        if self.is_fixed() {
             return;
         }
         // The last entry is full speed, which is left out.
@@ -235,6 +235,11 @@ impl PlaybackSpeed {
     /// Returns whether the speed is fixed rather than automatic.
     pub const fn is_by_hand(&self) -> bool {
         self.auto_base.is_none()
+    }
+
+    /// A plain name for `is_by_hand`.
+    pub(crate) const fn is_fixed(&self) -> bool {
+        self.is_by_hand()
     }
 
     /// Chooses the next faster speed; returns whether there is one.

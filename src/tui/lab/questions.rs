@@ -1,59 +1,46 @@
-//! Chooses the pages of the explanation screen, and the picture for each of their sentences.
+//! Chooses the pages of the explanation screen. In order, they are:
 //!
-//! A *finding* is an error or a violation that a property checker reports. An *episode* is a group
-//! of related findings. A *walkthrough* is the two to four key events (*steps*) that follow a fault
-//! or a repair, and a *verdict* on the outcome. The *subject* is what the lab is explaining: the
-//! latest walkthrough, and the finding that the *headline* (the status above the cluster) names.
-//!
-//! The pages are, in order:
-//!
-//! 1. The `Recap`, which repeats the walkthrough, if there is one to show.
-//! 2. The causes of the finding that the user selected, and of the subject's findings.
+//! 1. The `Recap`, which repeats the key events that followed the latest fault.
+//! 2. The causes of the selected `Finding` (an error or a violation that a property checker has
+//!    reported), and of the findings that followed the latest fault.
 //! 3. The causes of the run's other failures, newest first.
 
 use super::Lab;
+pub(crate) use super::evidence::Evidence;
+use super::evidence::Substitutes;
 use super::recap::{Entry, Recap};
-use crate::causes::{Episode, Exhibit, Line, Stage, contained, episodes};
-use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::narration::shots::Topic;
+use crate::causes::{Episode, Line, Stage, contained, episodes};
+use crate::lab::assessment::Assessment;
 use crate::narration::subject::Subject;
-use crate::narration::walkthrough::{Containment, Link, Moment};
+use crate::narration::walkthrough::{Containment, Link};
 use crate::oracles::{Finding, Severity};
 use crate::sim::Instant;
-use crate::tui::overview::illustration::{Diagram, Illustration, Still};
 
 /// The most failures and errors that get a page.
 const CAUSES_MAX: usize = 6;
+const RECAP_PAGE: usize = 0;
+const PAGE_AFTER_RECAP: usize = 1;
 
+/// The pages, each of which answers one question.
 #[derive(Debug, Default)]
 pub(crate) struct Questions {
-    /// The first page, if the subject has a walkthrough to tell.
+    /// The first page, if there is a recap.
     recap: Option<Recap>,
     /// The other pages.
     causes: Vec<Question>,
-    /// How many of those are about the subject, and not about an earlier fault.
+    /// How many of `causes` are in group 2 above. They come first.
     subject_cause_count: usize,
-    headline: Option<HeadlineFinding>,
-    /// The service graph as it is now, if its clients still suffer.
-    graph: Option<Still>,
-    /// Whether the steps lead from a Byzantine node's false message to the headline's finding.
-    follows_lie: bool,
+    substitutes: Substitutes,
+    /// The index of the open page.
     pub page: usize,
-}
-
-/// The finding that the headline names.
-#[derive(Debug)]
-struct HeadlineFinding {
-    finding: Finding,
-    /// A picture of the cluster at the finding's moment.
-    stage: Still,
 }
 
 /// An error or failure whose causes a page shows.
 #[derive(Clone, Debug)]
 pub(crate) struct Question {
     pub asked: Finding,
-    /// A failed request is usually one of many with the same cause, which are analysed together.
+    /// The findings that are analysed together with `asked`. A failed request, for example, is
+    /// usually one of many with the same cause.
     pub episode: Episode,
 }
 
@@ -66,8 +53,8 @@ impl Question {
         }
     }
 
-    /// Asks about the headline's finding, which stands for its episode's others of the same
-    /// property.
+    /// Asks about the finding that the headline above the cluster names. Of its episode, includes
+    /// only the findings of the same property.
     fn about_headline(asked: &Finding, episodes: &[Episode]) -> Question {
         let mut question = Question::about_only(asked);
         if let Some(episode) = episodes.iter().find(|episode| episode.holds(asked)) {
@@ -115,26 +102,9 @@ impl<'a> Sentence<'a> {
     }
 }
 
-/// The picture for a sentence: a sequence diagram, the cluster at one moment, or a chart.
-#[derive(Clone, Copy)]
-pub(crate) enum Evidence<'a> {
-    Messages(&'a Diagram),
-    Stage(&'a Still),
-    Chart(&'a Exhibit),
-}
-
-impl<'a> Evidence<'a> {
-    fn of_entry(entry: &'a Entry) -> Evidence<'a> {
-        match &entry.illustration {
-            Some(Illustration::Messages(diagram)) => Evidence::Messages(diagram),
-            Some(Illustration::Stage(still)) => Evidence::Stage(still),
-            None => Evidence::Chart(&Exhibit::FailureChart),
-        }
-    }
-}
-
 impl Questions {
-    /// Lists the pages. A finding that the user has `selected` comes before the subject's.
+    /// Lists the pages. `subject` is the fault and the finding that the lab is showing. A finding
+    /// that the user has `selected` comes before the subject's.
     pub fn about(run: &Assessment<'_>, subject: &Subject, selected: Option<&Finding>) -> Questions {
         let episodes = episodes(run.session);
         let first_finding = selected
@@ -148,27 +118,21 @@ impl Questions {
 
         let mut questions = Questions::default();
         for finding in candidates.into_iter().flatten() {
+            // Skip a finding from before the latest fault, unless the user has selected it.
             if selected == Some(finding) || !subject.is_earlier(finding) {
                 questions.add_subject_page(finding, subject, &episodes);
             }
         }
         questions.subject_cause_count = questions.causes.len();
         questions.add_other_pages(&episodes);
-        questions.choose_pictures(run, subject);
+        questions.substitutes = Substitutes::of(run, subject);
 
-        // Add the recap if it has steps to show, or there is no finding to explain. Add it too if
-        // the other pages may blame another fault, since only the recap is then about this one.
-        let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
-        let may_blame_other_fault = is_latent || subject.is_cleared || run.other_fault().is_some();
-        if !subject.steps().is_empty() || first_finding.is_none() || may_blame_other_fault {
+        let has_events = !subject.steps().is_empty();
+        if has_events || first_finding.is_none() || may_blame_other_fault(run, subject) {
             let containment = Containment::of(run, subject.steps());
             questions.recap = Recap::of(run, subject, containment.as_ref());
-            // Open on the selected finding's page. But going back to a step selects its record too,
-            // so stay on the recap if the finding is at a step.
-            if let Some(selected) = selected
-                && !subject.steps().iter().any(|step| step.record() == selected.event)
-            {
-                questions.page = 1;
+            if selected.is_some_and(|selected| !is_event_of_recap(selected, subject)) {
+                questions.page = PAGE_AFTER_RECAP;
             }
         }
         questions
@@ -201,33 +165,17 @@ impl Questions {
         self.causes.truncate(CAUSES_MAX);
     }
 
-    /// Prepares what `evidence` may show in place of a line's own picture.
-    fn choose_pictures(&mut self, run: &Assessment<'_>, subject: &Subject) {
-        if let Some(finding) = &subject.finding {
-            let stage = Still::of(run.session, &Moment::of_finding(run.session, finding));
-            self.headline = Some(HeadlineFinding { finding: finding.clone(), stage });
-        }
-
-        if run.flow.is_some() && run.failure().is_some_and(|failure| !failure.is_over) {
-            let now = Moment { at: run.now, topic: Topic::Background, event: None };
-            self.graph = Some(Still::of(run.session, &now));
-        }
-
-        let is_unsafe =
-            subject.walkthrough.as_ref().is_some_and(|walkthrough| walkthrough.is_unsafe);
-        self.follows_lie = is_unsafe && run.fault().is_some_and(AssessedFault::is_byzantine);
-    }
-
     pub fn count(&self) -> usize {
         usize::from(self.recap.is_some()) + self.causes.len()
     }
 
     /// Returns the recap if it is the open page.
     pub fn open_recap(&self) -> Option<&Recap> {
-        if self.page == 0 { self.recap.as_ref() } else { None }
+        if self.page == RECAP_PAGE { self.recap.as_ref() } else { None }
     }
 
-    /// Returns what the open page confirms by reruns. For a recap, that is the failure on it.
+    /// Returns the finding whose causes the open page needs. For the recap, it is the failure that
+    /// the recap states.
     pub fn open_question(&self) -> Option<&Question> {
         let Some(recap) = self.open_recap() else {
             let recap_pages = usize::from(self.recap.is_some());
@@ -238,52 +186,23 @@ impl Questions {
         // A mere deviation is chosen only if there is nothing worse.
         stated.min_by_key(|question| question.asked.grade == Severity::Deviation)
     }
-
-    /// Chooses the picture for a line on the causes of `finding`, whose own messages are `diagram`.
-    fn evidence<'a>(
-        &'a self,
-        finding: &Finding,
-        line: &'a Line,
-        diagram: Option<&'a Diagram>,
-    ) -> Evidence<'a> {
-        let default_evidence = diagram.map_or(Evidence::Chart(&line.exhibit), Evidence::Messages);
-
-        // The chart of failures does not show which service has failed, so show the service graph
-        // for the deciding sentence. Charts of load and throughput stay.
-        if let Some(graph) = &self.graph
-            && let Evidence::Chart(exhibit) = default_evidence
-            && line.is_deciding
-            && !matches!(exhibit, Exhibit::Load | Exhibit::Throughput(..))
-        {
-            return Evidence::Stage(graph);
-        }
-
-        let Some(headline) = self.headline.as_ref().filter(|headline| headline.finding == *finding)
-        else {
-            return default_evidence;
-        };
-        let is_onset = matches!(line.exhibit, Exhibit::Onset(..));
-        // A Byzantine node's first message is usually an ordinary one. Show the walkthrough's first
-        // step instead, which has the false message that mattered.
-        if let Some(recap) = &self.recap
-            && self.follows_lie
-            && (is_onset || line.stage == Stage::Fault)
-        {
-            return Evidence::of_entry(&recap.entries[recap.start()]);
-        }
-
-        // An event without messages is a wait, such as that of a blocked transaction. Show the
-        // cluster's state instead.
-        let is_event = is_onset || matches!(line.exhibit, Exhibit::Event(..));
-        if diagram.is_none() && is_event && line.stage != Stage::Fault {
-            return Evidence::Stage(&headline.stage);
-        }
-        default_evidence
-    }
 }
 
-/// Returns the latest error that a mechanism has masked, unless the subject's walkthrough accounts
-/// for that.
+/// Returns whether the pages of causes may blame a fault other than the latest. The recap is then
+/// the only page about the latest fault.
+fn may_blame_other_fault(run: &Assessment<'_>, subject: &Subject) -> bool {
+    let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
+    is_latent || subject.is_cleared || run.other_fault().is_some()
+}
+
+/// Returns whether a finding was raised at one of the recap's events. Jumping to such an event
+/// selects it, and the screen should then reopen on the recap instead of the finding's own page.
+fn is_event_of_recap(finding: &Finding, subject: &Subject) -> bool {
+    subject.steps().iter().any(|step| step.record() == finding.event)
+}
+
+/// Returns the latest error that a mechanism has masked. Returns `None` if the recap has events,
+/// which show the masking already.
 fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
     if !subject.steps().is_empty() {
         return None;
@@ -296,10 +215,10 @@ fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
 }
 
 impl Lab {
-    /// Returns whether a later page waits for its reruns. Until they are done, the trace may
-    /// suggest a fault that the first page has just left out.
+    /// Returns whether the open page stays empty until its reruns are done. With several faults,
+    /// the trace alone may suggest one that the first page has just ruled out.
     pub(crate) fn is_cause_withheld(&self) -> bool {
-        self.why.questions.page > 0 && self.faults.len() > 1 && self.inquiry.is_some()
+        self.why.questions.page > 0 && self.faults.len() > 1 && self.is_analysing()
     }
 
     /// Lists the sentences of the open page that can be selected.
@@ -315,13 +234,15 @@ impl Lab {
         }
         let mut sentences = Vec::new();
         for (line, diagram) in explained.brief.lines.iter().zip(&explained.diagrams) {
-            let evidence = questions.evidence(&explained.finding, line, diagram.as_ref());
+            let recap = questions.recap.as_ref();
+            let evidence =
+                questions.substitutes.choose(&explained.finding, line, diagram.as_ref(), recap);
             sentences.push(Sentence::of_line(line, evidence));
         }
         sentences
     }
 
-    /// Returns the place of the selected sentence, if the open page has any.
+    /// Returns the index of the selected sentence, if the open page has any.
     pub(crate) fn selected_sentence(&self) -> Option<usize> {
         let sentences = self.sentences();
         let last = sentences.len().checked_sub(1)?;

@@ -1,23 +1,19 @@
-//! Builds the *recap*, the first page of the explanation screen. It repeats a walkthrough as a
-//! chain from fault to error to failure.
+//! Builds the *recap*, the first page of the explanation screen.
 //!
-//! A *walkthrough* is the two to four key events (*steps*) that follow a fault or a repair, and a
-//! *verdict* on the outcome. A *finding* is an error or a violation that a property checker
-//! reports. The *subject* is what the lab is explaining: the latest walkthrough, and the finding
-//! that the *headline* (the status above the cluster) names.
-//!
-//! The page has a question as its title, such as "How was F1 contained?", and then these entries,
-//! any of which may be missing:
+//! The user has just watched a *walkthrough* of the latest fault: its key events (*steps*), and a
+//! verdict. The recap repeats that as a chain from fault to error to failure. It has a question as
+//! its title, such as "How was F1 contained?", and then these entries, any of which may be missing:
 //!
 //! 1. The fault, and others that were active at the same time.
 //! 2. The fault's immediate error, if the steps do not begin with an error.
 //! 3. The steps, numbered and each with a picture.
-//! 4. The subject's finding, if no step states it.
+//! 4. The `Finding` (what a property checker has reported), if no step states it.
 //! 5. The failure.
 //! 6. The mechanism that contained the fault, or limited its harm.
 
 use std::borrow::Cow;
 
+use super::recap_title;
 use crate::english;
 use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
 use crate::lab::text::values::ValueNames;
@@ -26,7 +22,7 @@ use crate::lab::{FaultStatus, Seek, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::{
-    Containment, Fact, Link, Moment, Outcome, Verdict, Walkthrough, wording,
+    Containment, Fact, Link, Moment, Verdict, Walkthrough, wording,
 };
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
@@ -37,7 +33,7 @@ use crate::tui::widgets::assessment_text;
 /// The most faults that the first sentence names.
 const FAULTS_MAX: usize = 3;
 /// How long after a step its messages may still be in flight, in usual message delays.
-const ARRIVAL_HOPS: u64 = 3;
+const ARRIVAL_DELAYS: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Recap {
@@ -66,8 +62,9 @@ pub(crate) struct Entry {
 }
 
 impl Recap {
-    /// Builds the page. `containment` is the mechanism that stopped the fault, if one did. Returns
-    /// `None` if the subject has no walkthrough.
+    /// Builds the page for `subject`, the walkthrough and the finding that the lab is showing.
+    /// `containment` is the mechanism that stopped the fault, if one did. Returns `None` if there
+    /// is no walkthrough.
     pub fn of(
         run: &Assessment<'_>,
         subject: &Subject,
@@ -101,24 +98,28 @@ impl Recap {
 
         // If this fault was repaired while another is still active, leave out the harm. The learner
         // would take the other fault's harm for a result of the repair.
+        let mut finding_title = None;
         if !is_repair_beside_other_fault(run, walkthrough) {
-            recap.ask_and_state_finding(run, subject, walkthrough);
+            finding_title = recap.state_finding(run, subject, walkthrough);
             recap.add_first_failure(run, subject);
         }
         if let Some(containment) = containment {
             recap.add_containment(run.session, containment);
         }
 
-        // If the headline names a finding, or the steps lead to a violation, keep the question
-        // about that. Otherwise, fit the question to the end of the chain.
+        // Ask about the finding if the lab's status names it, or the steps lead to a violation.
+        // Otherwise, prefer a question that the last entry answers.
         let is_about_finding =
             recap.property.is_some() && (subject.finding.is_some() || walkthrough.is_unsafe);
-        if !is_about_finding {
+        let title = if is_about_finding {
+            finding_title
+        } else {
             let outcome = verdict.map(|verdict| verdict.outcome);
             let last_link = recap.entries.last()?.link;
-            if let Some(question) = better_question(run, walkthrough, outcome, last_link) {
-                recap.question = question;
-            }
+            recap_title::about_ending(run, walkthrough, outcome, last_link).or(finding_title)
+        };
+        if let Some(title) = title {
+            recap.question = title;
         }
         Some(recap)
     }
@@ -130,31 +131,31 @@ impl Recap {
         self.add(link, &wording::containment(session, containment), containment.evidence.at());
     }
 
-    /// Makes the subject's finding, if any, the page's question. Also adds an entry for the
-    /// finding, unless a step states it already.
-    fn ask_and_state_finding(
+    /// Adds an entry for the finding, unless a step states it already. Returns a title that asks
+    /// about the finding, or `None` if there has been no finding since the fault.
+    fn state_finding(
         &mut self,
         run: &Assessment<'_>,
         subject: &Subject,
         walkthrough: &Walkthrough,
-    ) {
-        // Prefer the violation that ends the steps, because they may go on from the headline's
-        // violation to a client's failure. Skip a violation that is older than the fault.
-        if let Some(finding) = walkthrough.last_violation().or(subject.finding.as_ref())
-            && !subject.is_earlier(finding)
-        {
-            let phrases =
-                findings::failure_text(run.session, finding, &ValueNames::of_run(run.session));
-            self.property = Some(finding.property);
-            self.question = question_about_finding(walkthrough, phrases.question);
-
-            let is_stated = walkthrough.events.iter().any(|step| states_finding(&step.fact));
-            if !is_stated {
-                let sequel = phrases.sequel.map(|sequel| sequel.text);
-                let text = describe_finding(finding, walkthrough, phrases.statement, sequel);
-                self.add_finding(run.session, finding, text);
-            }
+    ) -> Option<String> {
+        // Prefer the violation that ends the steps. They may go on from the violation that the
+        // lab's status names to a client's failure.
+        let finding = walkthrough.last_violation().or(subject.finding.as_ref())?;
+        if subject.is_earlier(finding) {
+            return None;
         }
+        self.property = Some(finding.property);
+
+        let phrases =
+            findings::failure_text(run.session, finding, &ValueNames::of_run(run.session));
+        let is_stated = walkthrough.events.iter().any(|step| states_finding(&step.fact));
+        if !is_stated {
+            let sequel = phrases.sequel.map(|sequel| sequel.text);
+            let text = describe_finding(finding, walkthrough, phrases.statement, sequel);
+            self.add_finding(run.session, finding, text);
+        }
+        Some(recap_title::about_finding(walkthrough, phrases.question))
     }
 
     /// Adds the first failure since the fault, skipping violations that are older than the fault.
@@ -164,7 +165,7 @@ impl Recap {
         };
         let first_new = run.current.failures.iter().find(|failure| !is_earlier(failure));
         let Some(mut failure) = first_new.cloned() else { return };
-        // Of several violations of one property, name the same one as the headline does.
+        // Of several violations of one property, name the same one as the lab's status does.
         if let FailureKind::Violation(latest) = failure.kind {
             failure.kind = FailureKind::Violation(subject.in_place_of(latest));
         }
@@ -237,7 +238,7 @@ impl Recap {
             let mut session = Cow::Borrowed(present);
             if present.record(step.record()).is_none() {
                 let after_arrivals =
-                    Instant(step.at.0 + ARRIVAL_HOPS * present.usual_message_delay().0);
+                    Instant(step.at.0 + ARRIVAL_DELAYS * present.usual_message_delay().0);
                 session.to_mut().seek(Seek::Time(after_arrivals));
             }
 
@@ -288,7 +289,7 @@ impl Recap {
 
 /// Lists the walkthrough's fault and the newest others that were active with it. A repaired fault
 /// is listed alone while another is active, because its page then omits the harm.
-fn involved_faults(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
+pub(super) fn involved_faults(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
     let fault = &walkthrough.occasion.fault;
     if is_repair_beside_other_fault(run, walkthrough) {
         return vec![fault.id];
@@ -332,15 +333,6 @@ fn describe_direct_error(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Opt
     }
 }
 
-/// Returns the page's title for a finding whose own question is `default`.
-fn question_about_finding(walkthrough: &Walkthrough, default: String) -> String {
-    // A blocked participant's finding names its oldest transaction, which may not be the one in the
-    // steps. So ask without naming a transaction.
-    let steps = &walkthrough.events;
-    let is_blocked = steps.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
-    if is_blocked { "Why are the participants blocked?".to_owned() } else { default }
-}
-
 /// Joins a finding's `statement` and any follow-up statement, `sequel`, into an entry's text.
 fn describe_finding(
     finding: &Finding,
@@ -382,39 +374,4 @@ const fn states_finding(fact: &Fact) -> bool {
             | F::ForgeryReaches { .. }
             | F::StoresCorrupt { .. }
     )
-}
-
-/// Returns a better question than what the fault has done, if the last entry answers one.
-fn better_question(
-    run: &Assessment<'_>,
-    walkthrough: &Walkthrough,
-    outcome: Option<Outcome<'_>>,
-    last_link: Link,
-) -> Option<String> {
-    let fault = walkthrough.occasion.fault.id;
-    if walkthrough.occasion.is_repair {
-        return Some(if involved_faults(run, walkthrough).len() > 1 {
-            "What have the faults done, and what has healing done?".to_owned()
-        } else {
-            format!("What has {fault} done, and what has healing done?")
-        });
-    }
-
-    if last_link == Link::Limit {
-        return Some(format!("What has {fault} done, and what limited the harm?"));
-    }
-    if last_link == Link::Containment {
-        return Some(format!("How was {fault} contained?"));
-    }
-
-    // Ask neither of the questions below while another fault is active, because their answer may be
-    // that fault.
-    if run.other_fault().is_some() {
-        return None;
-    }
-    match outcome? {
-        Outcome::Stopped => Some("Why have writes stopped?".to_owned()),
-        Outcome::Detected => Some(format!("How was {fault} detected?")),
-        _ => None,
-    }
 }

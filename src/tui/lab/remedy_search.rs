@@ -4,6 +4,7 @@
 //! It has two phases. The first reruns the scenario with each candidate change. The second reruns
 //! it with other random seeds, to estimate the failure's probability over time.
 
+use super::explained::Jump;
 use crate::causes::counterfactual::confirm_remedy::Fix;
 use crate::causes::counterfactual::remedy_search::Outcome;
 use crate::causes::{Chain, FailureProbability, Progress, Remedies};
@@ -83,10 +84,31 @@ impl RemedySearch {
         self.progress().is_complete()
     }
 
+    /// A plain name for `is_known`.
+    pub(crate) fn has_tested_all_fixes(&self) -> bool {
+        self.is_known()
+    }
+
+    /// Returns the time at which the failure's probability rose most steeply, once that is known.
+    pub(crate) fn turning_point(&self) -> Option<Instant> {
+        let (_, turning_point) = self.odds.as_ref()?;
+        *turning_point
+    }
+
+    /// Returns the user's jump to the turning point, which they may undo.
+    pub(crate) fn jump(&self) -> Option<Jump> {
+        let (destination, origin) = self.jumped?;
+        Some(Jump { origin, destination })
+    }
+
+    pub(crate) fn set_jump(&mut self, jump: Option<Jump>) {
+        self.jumped = jump.map(|jump| (jump.destination, jump.origin));
+    }
+
     /// Returns whether all candidate fixes have been tested, and the estimate of the failure's
     /// probability is complete or paused.
     pub fn is_done(&self) -> bool {
-        self.is_known() && (self.odds.is_some() || self.paused)
+        self.has_tested_all_fixes() && (self.odds.is_some() || self.paused)
     }
 
     /// Pauses or resumes the reruns that estimate the failure's probability over time.
@@ -96,7 +118,7 @@ impl RemedySearch {
 
     /// Simulates about `events_max` more events. Returns whether the search is complete.
     pub fn work(&mut self, session: &Session, chains: &[Chain], events_max: u64) -> bool {
-        if !self.is_known() {
+        if !self.has_tested_all_fixes() {
             let progress = self.fix_candidates.work(events_max);
             if !progress.is_complete() {
                 return false;

@@ -1,9 +1,8 @@
-//! The user's own repair of an incident: the run with it, and what the screen says about it.
+//! The user's own repair of an incident (a real outage): the run with it, and what the screen says.
 //!
-//! An *incident* is a model of a real outage, and its *baseline* is the run that models the real
-//! day. Its file lists the possible repairs. Making one starts a new session whose scenario has the
-//! repair scheduled at the present moment. A *sample* is one minute of the outage, and a *what-if*
-//! is a change to the baseline that the file proposes.
+//! The incident's file lists the possible repairs. Making one starts a new session whose scenario
+//! has the repair scheduled at the present moment. At the end, the result is compared with the
+//! *baseline*, the run that models the real day.
 
 use super::Lab;
 use super::incident_player::{IncidentPlayer, SeekTarget, sample_at, time_of_sample};
@@ -60,7 +59,7 @@ impl Repairs {
         self.made.push(TimedRepair { repair, at });
     }
 
-    /// Returns the last sample before the latest repair.
+    /// Returns the last sample (a minute of the outage) before the latest repair.
     pub fn sample(&self) -> usize {
         self.made.iter().map(|made| sample_at(made.at)).max().unwrap_or(0)
     }
@@ -69,7 +68,7 @@ impl Repairs {
         english::list(self.made.iter().map(|made| made.describe(incident)), "and")
     }
 
-    /// Names them, and the run's other changes, in a few words.
+    /// Names the repairs, and the run's other changes, in a few words.
     pub fn title(&self, incident: &Incident) -> String {
         let time = incident.clock.label_at(self.sample());
         match (&self.other_changes, self.made.len()) {
@@ -129,13 +128,13 @@ impl Lab {
     /// Returns whether the key for healing repairs an incident. The user's own faults come first.
     pub(crate) fn heals_by_repair(&self) -> bool {
         let Some(player) = self.repairable_incident() else { return false };
-        let shows_what_if = !player.compared_what_ifs.is_empty();
         let mut active = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
         let has_user_fault = active.any(|(fault, _)| fault.origin == Origin::Hand);
-        shows_what_if || !has_user_fault
+        player.compares_what_ifs() || !has_user_fault
     }
 
-    /// Returns what the key for healing would do to the incident, if it is about one.
+    /// Returns the repair that the key for healing would make, or what prevents it. Returns `None`
+    /// if the key heals a fault as usual.
     pub(crate) fn repair_offer(&self) -> Option<Result<Offer, Obstacle>> {
         if !self.heals_by_repair() {
             return None;
@@ -143,12 +142,13 @@ impl Lab {
         let player = self.incident.player()?;
 
         // While the story is shown, the present is where its playhead is.
-        let mut run = player.known_run(&self.session);
-        let mut now = self.session.clock();
-        if !self.incident.is_parked() {
-            now = time_of_sample(self.shown_sample().min(run.current_sample()));
-            run = run.told_up_to(player.playhead.steps_told);
-        }
+        let whole_run = player.known_run(&self.session);
+        let (now, run) = if self.incident.is_parked() {
+            (self.session.clock(), whole_run)
+        } else {
+            let sample = self.shown_sample().min(whole_run.current_sample());
+            (time_of_sample(sample), whole_run.told_up_to(player.playhead.steps_told))
+        };
 
         let shown_scenario = match &player.compared_what_ifs[..] {
             [] => self.session.scenario().clone(),
@@ -164,7 +164,7 @@ impl Lab {
     pub(crate) fn repaired(&self, offer: Offer) -> Option<Lab> {
         let old_player = self.incident.player()?;
         let Offer { repair, scenario, at, past } = offer;
-        let is_what_if = !old_player.compared_what_ifs.is_empty();
+        let is_what_if = old_player.compares_what_ifs();
         let session = if is_what_if {
             Session::new(scenario, old_player.incident.seed)
         } else {

@@ -36,13 +36,13 @@ impl Lab {
         self.saved_steps = self.session.frontier().moves;
     }
 
-    /// Returns the commands that are saved, for `keep_only_shared` after a change of branch.
+    /// Returns the commands that are saved, to compare with those of another branch.
     pub(super) fn saved_commands(&self) -> Vec<(Instant, RunCommand)> {
         self.session.commands().iter().take(self.kept).cloned().collect()
     }
 
     /// Counts as saved only what the current branch has in common with the `saved` commands.
-    pub(super) fn keep_only_shared(&mut self, saved: &[(Instant, RunCommand)]) {
+    pub(super) fn limit_saved_to_common_prefix(&mut self, saved: &[(Instant, RunCommand)]) {
         let pairs = saved.iter().zip(self.session.commands());
         self.kept = pairs.take_while(|(old, current)| old == current).count();
         if self.kept < saved.len() {

@@ -1,9 +1,8 @@
 //! Chooses the subject of the open run, as the user has last seen it.
 //!
-//! The *subject* is what the lab is explaining: the latest walkthrough, and the finding that the
-//! *headline* (the status above the cluster) names. A *walkthrough* is the two to four key events
-//! (*steps*) that follow a fault or a repair, and a *verdict* on the outcome. A *finding* is an
-//! error or a violation that a property checker reports.
+//! The *subject* is what the lab is explaining. It has two parts: the key events after the latest
+//! fault or repair (the *walkthrough*), and the error or violation (the `Finding`) that the
+//! headline above the cluster names.
 
 use super::Lab;
 use crate::causes::attribution::Blame;
@@ -20,8 +19,7 @@ impl Lab {
         let walkthrough = if uses_walkthrough { self.pacing.narrator.walkthrough() } else { None };
         let mut subject = Subject::choose(run, walkthrough, shown);
 
-        // Clear the fault of blame if the run has failed, but reruns show that it would have
-        // anyway.
+        // Clear the fault of blame if the run has failed, but also fails in reruns without it.
         if let Some(walkthrough) = &subject.walkthrough
             && !walkthrough.occasion.is_repair
         {
@@ -58,8 +56,8 @@ impl Lab {
     pub(super) fn citations(&self, subject: &Subject, event: Option<EventId>) -> Vec<Citation> {
         let Some(narration) = &self.pacing.narrator.narration else { return Vec::new() };
         let mut findings = narration.violations();
-        // A task may reach its goal long after the steps, and its verdict is then about the goal's
-        // finding. Cite that too, if it is newer than the others and was raised just now.
+        // A task may reach its goal long after the key events, and its verdict is then about the
+        // goal's finding. Cite that too, if it is newer than the others and was raised just now.
         if self.has_reached_goal()
             && let Some(finding) = &subject.finding
             && findings.last().is_none_or(|last| last.event < finding.event)

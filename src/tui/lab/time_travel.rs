@@ -32,7 +32,7 @@ impl Lab {
     /// Returns whether the step keys skip routine events. They do not in the views that list every
     /// event, nor in a lesson, whose text counts on single steps.
     pub(crate) fn skips_routine(&self) -> bool {
-        !self.details && !self.shows_rows() && !self.is_in_exercise()
+        !self.details && !self.shows_sequence_diagram() && !self.is_in_exercise()
     }
 
     /// Steps forward. Returns a message for the user if there was nothing to step to.

@@ -1,31 +1,32 @@
 //! Paces playback so that the user never waits long for a result.
 //!
-//! The lab normally plays slowly enough to follow a message. At that speed, the *verdict* on a
-//! *change* (a fault or a repair) would take minutes. So a `Wait` counts the real time since the
-//! change, and the clock hurries once the deciding event has been shown. A verdict is reached
-//! within 15 seconds, and a scheduled fault within ten.
+//! The lab normally plays slowly enough to follow a message. At that speed, it would take minutes
+//! to reach the *verdict*, the time by which a fault or a repair has shown its effect. So a `Wait`
+//! counts the real time since that change, and the clock hurries once the deciding event has been
+//! shown. A verdict is reached within 15 seconds, and a scheduled fault within ten.
 //!
-//! A *shot* is the plan for animating the messages of one *topic*, such as a request or an
-//! election. There is one entry point for each way of playing:
+//! There is one entry point for each way of playing:
 //!
 //! - `pace_by_narrator` plays the key events that follow a change, which have their own timing.
-//! - `pace_by_follower` plays shots for as long as its `Budget` allows, and then hurries.
-//! - `pace_by_speed` is for views without shots. It plays slowly until `AT_REST_US`, at the
+//! - `pace_by_follower` plays *shots*, each the animation of one request or election, for as long
+//!   as its `Budget` allows, and then hurries.
+//! - `pace_by_speed` is for views without shots. It plays slowly until `SLOW_START_US`, at the
 //!   automatic speed until `WATCHED_US`, and then hurries to arrive by `DEADLINE_US`.
 
 use super::Lab;
 use super::auto_speed::{self, RecommendedSpeed};
 use super::clock::Stride;
-use super::follower::{Limits, READING_US};
+use super::follower::READING_US;
 use super::playback_speed::TICK_MAX_US;
+use super::shot_planning::Limits;
 use crate::lab::MilestoneEvent;
 use crate::lab::assessment::{Assessment, State};
 use crate::narration::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
 use crate::sim::{EventId, EventKind, Input, Instant, Span};
 use crate::tui::overview::cluster::playback::CROSSING_US;
 
-/// The real microseconds after a change for which the run plays as at rest.
-const AT_REST_US: u64 = 2_000_000;
+/// The real microseconds after a change for which the run plays slowly enough to follow messages.
+const SLOW_START_US: u64 = 2_000_000;
 /// The real microseconds after a change for which the run plays at the usual speeds.
 const WATCHED_US: u64 = 6_500_000;
 /// The real microseconds after a change by which the awaited time has to be reached.
@@ -64,8 +65,9 @@ pub(super) struct Wait {
     change: Option<Instant>,
     /// The first record that could be a new change.
     first_unchecked: EventId,
+    /// The real time that the user has waited.
     played_us: u64,
-    /// Once the clock hurries, the value of `played_us` by which it has to be there.
+    /// Set once the clock hurries: the value of `played_us` by which it has to arrive.
     deadline_us: Option<u64>,
 }
 
@@ -75,7 +77,7 @@ impl Wait {
         self.change.is_some() && self.played_us < real_us
     }
 
-    /// Begins anew, and awaits no verdict on what came before `next`.
+    /// Returns a wait that ignores all faults and repairs before the record `next`.
     pub fn starting_at(next: EventId) -> Wait {
         Wait { first_unchecked: next, ..Wait::default() }
     }
@@ -87,9 +89,9 @@ struct Upcoming {
     verdict: Option<Instant>,
     /// The next scheduled fault or repair.
     input: Option<Instant>,
-    /// That, or the end of a recording if it is earlier.
+    /// The earlier of `input` and the end of a recording.
     stop: Option<Instant>,
-    /// The first of all these, unless the user has set the speed.
+    /// The earlier of `verdict` and `stop`. `None` if the user has set the speed.
     awaited: Option<Instant>,
 }
 
@@ -159,7 +161,8 @@ impl Lab {
         if let Some(changed_at) = self.new_change() {
             // A new change restarts the wait, except in a recording, whose length is limited
             // however many faults it has.
-            let continues_wait = self.limits.end.is_some() && self.pacing.wait.change.is_some();
+            let continues_wait =
+                self.limits.is_recording_with_end() && self.pacing.wait.change.is_some();
             if !continues_wait {
                 self.pacing.wait = Wait::default();
             }
@@ -196,7 +199,7 @@ impl Lab {
         let verdict = self.awaited_verdict();
         let input = self.session.next_input().map(|next| next.at).filter(|at| *at > self.scene.now);
         let stop = earlier_of(input, self.limits.end);
-        let awaited = if self.pace.is_by_hand() { None } else { earlier_of(verdict, stop) };
+        let awaited = if self.pace.is_fixed() { None } else { earlier_of(verdict, stop) };
 
         let wait = &mut self.pacing.wait;
         if awaited.is_some() {
@@ -210,7 +213,7 @@ impl Lab {
 
     /// Returns the stride to a planned time. A speed that the user has set overrides all plans.
     fn stride(&self, target: Option<Instant>, upcoming: Upcoming) -> Stride {
-        if self.pace.is_by_hand() {
+        if self.pace.is_fixed() {
             Stride::default()
         } else {
             Stride { target, limit: upcoming.input }
@@ -242,7 +245,7 @@ impl Lab {
         };
 
         let is_hurrying = deadline_us.is_some();
-        if !is_hurrying && played_us <= budget.cutoff && !self.pace.is_racing() {
+        if !is_hurrying && played_us <= budget.cutoff && !self.pace.is_fixed_above_real_time() {
             let is_waiting = upcoming.awaited.is_some();
             let left_us = is_waiting.then_some(budget.planning_end.saturating_sub(played_us));
             let limits = Limits { before: upcoming.stop, left_us };
@@ -280,13 +283,13 @@ impl Lab {
     }
 
     /// Sets the automatic speed for when no shot is playing. Hurries while the network is silent,
-    /// and otherwise plays slowly for the first `AT_REST_US` of a wait.
+    /// and otherwise plays slowly for the first `SLOW_START_US` of a wait.
     fn pace_without_topic(&mut self, played_us: u64) {
         match auto_speed::read(self) {
             RecommendedSpeed::Steady if is_silent(self) && !self.pace.is_usually_real_time() => {
                 self.pace.follow(RecommendedSpeed::Hurry);
             }
-            RecommendedSpeed::Steady if played_us <= AT_REST_US => {
+            RecommendedSpeed::Steady if played_us <= SLOW_START_US => {
                 self.pace.rest(self.session.scenario().network.longest_latency());
             }
             recommended => self.pace.follow(recommended),

@@ -19,7 +19,7 @@ use crate::lessons::tutor::Halves;
 use crate::lessons::tutor::Score;
 use crate::lessons::tutor::marked_exam::MarkedExam;
 use crate::lessons::tutor::spaced_review::built_in;
-use crate::lessons::{self, COURSE, EXAM, LESSONS, LessonProgress};
+use crate::lessons::{self, COURSE as LESSON_COUNT, EXAM, LESSONS, LessonProgress};
 use crate::oncall::Class;
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::course::exam_case;
@@ -95,13 +95,14 @@ impl ExamResult {
     /// Returns the result of the latest finished attempt, if there is one.
     pub fn of(saved: &LessonProgress, options: &Options) -> Option<ExamResult> {
         let exam = MarkedExam::latest(built_in(EXAM)?, saved)?;
-        let lessons = LESSONS[..COURSE].iter();
+        let lessons = LESSONS[..LESSON_COUNT].iter();
+        let resume_point = &saved.place;
         Some(ExamResult {
             unpassed_lessons: lessons.filter(|(name, _)| !options.saved(name).is_passed()).count(),
             missed: missed_questions(&exam),
             exam,
             is_complete: saved.is_passed(),
-            has_open_attempt: saved.place.is_some(),
+            has_open_attempt: resume_point.is_some(),
             shown: None,
             scroll: 0,
         })
@@ -289,6 +290,7 @@ impl Commands for ExamResult {
         }
         let mut offers = Vec::new();
         if self.is_complete {
+            // A brief is an exercise in which the learner designs a system.
             offers.push(Offer::new(
                 &[Command::OPEN],
                 "practice",

@@ -37,7 +37,7 @@ impl<'a> Front<'a> {
         }
         // Show the slide for as long as the run is in the state that the talk prescribes.
         if let Some(presenter) = presenter
-            && presenter.has_put(lab)
+            && presenter.is_on_script(lab)
         {
             return Front::Slide(lab, presenter);
         }

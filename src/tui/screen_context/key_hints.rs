@@ -67,7 +67,7 @@ fn playback_status(lab: &Lab) -> String {
     if lab.incident.shown().is_none() {
         return lab.pace.words();
     }
-    if lab.user_controls_time() && lab.pace.is_by_hand() {
+    if lab.user_controls_time() && lab.pace.is_fixed() {
         // The simulated microseconds per 100 real ones are the speed in percent.
         let Span(percent) = lab.pace.within(100);
         return format!("playing at {percent}%");
@@ -89,7 +89,7 @@ fn notice(context: &Context<'_>, lab: &Lab) -> Option<String> {
 }
 
 fn fault_target(lab: &Lab) -> Target {
-    lab.aimed().map_or(Target::Leader, Target::Node)
+    lab.target_node().map_or(Target::Leader, Target::Node)
 }
 
 /// Returns the footer of the open run, or of the talk that shows it.
@@ -121,7 +121,7 @@ pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
 fn leading_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     let mut hints = Vec::new();
     // In free play, the learner has left an open lesson to experiment with its run.
-    let is_in_free_play = lab.exercise().is_some_and(|exercise| !exercise.leads());
+    let is_in_free_play = lab.exercise().is_some_and(|exercise| !exercise.controls_run());
     if is_in_free_play {
         hints.extend(command_hint(context, Command::OpenLab, "back to the lesson"));
     }
@@ -193,8 +193,7 @@ fn relevant_commands(context: &Context<'_>, lab: &Lab) -> Vec<(Command, &'static
     if let Some(comparison) = lab.comparison() {
         commands.push((Command::OtherRun, "keep the other"));
         commands.push((Action::Compare.into(), "change"));
-        let has_diverged = comparison.twin.shared.parting.is_some();
-        if has_diverged {
+        if comparison.has_diverged() {
             commands.push((Command::OPEN, "go to divergence"));
         }
     } else if context.presenter.is_some() {

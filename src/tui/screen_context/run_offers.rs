@@ -68,7 +68,7 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
         let label = if lab.running { "pause" } else { "run" };
         offers.push(offer(Action::Run, label, "Runs or pauses."));
         offers.extend(repair_or_heal(lab));
-        if player.compared_what_ifs.is_empty() {
+        if !player.compares_what_ifs() {
             offers.push(Offer::new(&CLASSES, "fault", "Injects a fault of that class."));
         }
     }

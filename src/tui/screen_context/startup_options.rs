@@ -213,6 +213,21 @@ impl Options {
         }
     }
 
+    /// Returns a message if a progress file cannot be read.
+    pub(crate) fn progress_error(&self) -> Option<String> {
+        // No lesson has an empty name, so this reads the files without needing anything from them.
+        let (_, error) = self.progress("");
+        error
+    }
+
+    pub(crate) fn save_progress(
+        &self,
+        lesson: &str,
+        progress: &LessonProgress,
+    ) -> Result<(), String> {
+        (self.keep)(lesson, progress)
+    }
+
     fn load_progress(&self, lesson: &str) -> Result<LessonProgress, String> {
         (self.kept)(lesson)
     }

@@ -309,10 +309,25 @@ impl Presenter {
         is_playing_to_stop(lab) || is_at_stop
     }
 
+    /// A plain name for `has_put`.
+    pub(crate) fn is_on_script(&self, lab: &Lab) -> bool {
+        self.has_put(lab)
+    }
+
+    /// Returns `false` for a talk of the older format, which has captions over the lab's overview.
+    pub(crate) const fn has_slides(&self) -> bool {
+        self.deck.is_some()
+    }
+
+    /// Returns whether the slide's animation is playing.
+    pub(crate) const fn is_animating(&self) -> bool {
+        self.played_us.is_some()
+    }
+
     /// Returns the caption for the talk's current position, or `None` while the speaker has taken
     /// the run off the script.
     pub fn card(&self, lab: &Lab) -> Option<Card> {
-        if !self.has_put(lab) {
+        if !self.is_on_script(lab) {
             return None;
         }
         if self.stop.phase == Phase::Opens {
@@ -325,7 +340,7 @@ impl Presenter {
     /// Builds the title slide. A deck's title slide defines no terms.
     fn title_card(&self) -> Card {
         let mut rows = Vec::new();
-        if self.deck.is_none() {
+        if !self.has_slides() {
             let terms = self
                 .talk
                 .words

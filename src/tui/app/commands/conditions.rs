@@ -3,10 +3,6 @@
 //! Each condition is a `Requirement`: it returns `Ok` if the command may run, and otherwise the
 //! message to show. The tables in `lab` and `screens` list them for each command, and the first
 //! that fails is reported.
-//!
-//! An *exercise* is a lesson that controls the open run. A session is *in the past* if the user has
-//! stepped back from the latest simulated event. In *manual mode*, the clock is stopped and the
-//! user delivers each message.
 
 use super::Text;
 use crate::sim::kernel::director::Waiting;
@@ -38,6 +34,7 @@ fn current_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
     context.lab.ok_or("No run is open.")
 }
 
+/// Returns the lesson that runs in the lab, if there is one.
 pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a LessonController> {
     current_run(context).ok()?.exercise()
 }
@@ -60,6 +57,7 @@ pub(super) fn has_moments(context: &Context<'_>) -> Result<(), Text> {
     require(!has_services, "A service graph has no textbook moment.")
 }
 
+/// Requires a run that can enter manual mode, in which the user delivers each message.
 pub(super) fn may_stop_clock(context: &Context<'_>) -> Result<(), Text> {
     let is_incident = matches!(context.front, Front::Incident(_));
     require(!is_incident, "Manual mode is part of the lab. Open the lab first.")?;
@@ -126,16 +124,17 @@ pub(super) fn has_one_run(context: &Context<'_>) -> Result<(), Text> {
 
 pub(super) fn may_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(!lab.held_by_lesson(), PAUSED)?;
+    require(!lab.is_paused_by_lesson(), PAUSED)?;
     require(!lab.is_over(), "A run ends after one hour of simulated time. Press r to restart.")
 }
 
 /// While a lesson has paused the run, the user may step only through events that have happened.
 pub(super) fn may_step(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(!lab.held_by_lesson() || lab.session().in_past(), PAUSED)
+    require(!lab.is_paused_by_lesson() || lab.session().in_past(), PAUSED)
 }
 
+/// In a lesson, the user may skip ahead only after stepping back, over events that have happened.
 pub(super) fn may_skip_ahead(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     require(lab.session().in_past() || !lab.is_in_exercise(), "In a lesson, press Space to run.")
@@ -169,7 +168,7 @@ pub(super) fn can_speed_up(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn has_manual_speed(context: &Context<'_>) -> Result<(), Text> {
-    require(current_run(context)?.pace.is_by_hand(), "The speed is already automatic.")
+    require(current_run(context)?.pace.is_fixed(), "The speed is already automatic.")
 }
 
 pub(super) fn has_target(context: &Context<'_>) -> Result<(), Text> {
@@ -194,7 +193,7 @@ pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     let search = lab.remedy_search();
     let is_found_or_sought =
-        search.is_some_and(|search| search.best.is_some() || !search.is_known());
+        search.is_some_and(|search| search.best.is_some() || !search.has_tested_all_fixes());
     if is_found_or_sought || lab.suggested_defence().is_some() {
         return Ok(());
     }
@@ -233,14 +232,12 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     let Ok(lab) = current_run(context) else { return Ok(()) };
 
     if !lab.details {
-        // An exercise handles Enter itself once its step is complete. So the step is incomplete
-        // here, and `first` says what the learner must do first.
+        // An exercise handles Enter itself once its step is complete, so here it is incomplete.
         if let Some(exercise) = lab.leading_exercise() {
-            return Err(exercise.first());
+            return Err(exercise.pending_instruction());
         }
-        // `parting` is the first point at which two compared runs differ.
         let runs_are_identical =
-            lab.comparison().is_some_and(|comparison| comparison.twin.shared.parting.is_none());
+            lab.comparison().is_some_and(|comparison| !comparison.has_diverged());
         require(!runs_are_identical, "The runs have not diverged yet.")?;
     }
 

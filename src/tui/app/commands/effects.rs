@@ -157,8 +157,7 @@ pub(super) fn share_run(state: &mut State) {
     let shared = match (state.options.share)(lab.session()) {
         Ok(shared) => {
             lab.mark_saved();
-            // Make the home screen rebuild its list, which includes the saved runs.
-            state.home.listed = None;
+            state.home.mark_outdated();
             shared
         }
         Err(message) => {

@@ -22,10 +22,10 @@ use super::conditions::{
 use super::{Definition, Keys, Text, define, effects};
 use crate::lab::Seek;
 use crate::lab::what_if::dial::Direction;
+use crate::tui::app::arrow_keys::move_selection;
 use crate::tui::app::controllers::{
-    common_keys, manual, open_explanation, open_full_screen_pages as boards, what_if,
+    common_keys, manual, open_explanation, open_full_screen_pages as boards, try_fix, what_if,
 };
-use crate::tui::app::mouse_and_arrows::move_selection;
 use crate::tui::app::scrolling::scroll_run;
 use crate::tui::app::state::Overlay;
 use crate::tui::input::action::Group::{Faults, Looking, Time};
@@ -148,7 +148,7 @@ pub(crate) static LAB: &[Definition] = &[
         .help(FAULTS, "try the fix")
         .offered_if(&[outside_exercise])
         .requires(&[has_fix])
-        .does(open_explanation::rerun_with_fix),
+        .does(try_fix::rerun_with_fix),
 
     define_action(Action::Compare, "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")

@@ -8,7 +8,9 @@
 //! An incident is the replay of a real outage. It is *parked* while the user explores its run in
 //! the lab.
 
-use super::{drive_lesson, navigate_talk, open_explanation, open_home_selection, what_if};
+use super::{
+    drive_lesson, explanation_jumps, navigate_talk, open_explanation, open_home_selection, what_if,
+};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::Board;
 use crate::tui::exercise::GlossaryOverlay;
@@ -21,7 +23,7 @@ use crate::tui::overview::Picture;
 use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Request;
-use crate::tui::views::view_inputs::{Pane, Selection};
+use crate::tui::views::view_inputs::Pane;
 use crate::tui::{app, incident, slide};
 
 const LAB_CLOSED: &str = "The lab is closed until you have answered.";
@@ -127,9 +129,7 @@ fn leave_view(state: &mut State) {
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
     } else if lab.has_own_selection() {
-        // Forget both the selected fault target and the last one that was hit.
-        lab.aim = Selection::Nothing;
-        lab.mark = None;
+        lab.reset_target();
         let key = state.keymap.key(Action::Back);
         state.say(format!("The target is reset. Press {key} again to leave."));
     } else {
@@ -175,7 +175,7 @@ pub(crate) fn step_back(state: &mut State) {
     if state.has_overlay() {
         return app::update(state, Action::Back);
     }
-    let has_undone_jump = open_explanation::jump_back(state);
+    let has_undone_jump = explanation_jumps::jump_back(state);
     if has_undone_jump {
         return;
     }

@@ -4,9 +4,6 @@
 //! keys, so this file only opens and reloads it. An *exercise* controls a run in the lab, and its
 //! `Tutor` holds the learner's position and answers. Input reaches an exercise through `key`, which
 //! finds the command, `perform`, which turns that into an `Input`, and `step`, which applies it.
-//!
-//! A *task* is a step in which the learner injects faults to reach a goal, and an `Attempt` is one
-//! try at it.
 
 use std::sync::Arc;
 
@@ -182,11 +179,22 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
     let Some(exercise) = lab.exercise() else { return false };
+    if command == Command::OPEN
+        && let Some(index) = exercise.selected
+    {
+        choose(state, index);
+        return true;
+    }
+    if let Some(input) = exercise.input_for(command) {
+        step(state, input);
+        return true;
+    }
+    // The learner has left the exercise for free play, so the lab gets all other commands.
+    if !exercise.controls_run() {
+        return false;
+    }
+
     match command {
-        Command::OPEN if let Some(index) = exercise.selected => choose(state, index),
-        _ if let Some(input) = exercise.input_for(command) => step(state, input),
-        // The learner has left the exercise for free play, so the lab gets all other commands.
-        _ if !exercise.leads() => return false,
         Command::Action(Action::Run) if exercise.attempt().is_some_and(Attempt::has_result) => {
             lab.replay_attempt();
         }
@@ -196,8 +204,10 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             perform(state, Command::Hint);
         }
         Command::OPEN if exercise.offers(Command::Hint) => step(state, Input::Hint),
-        Command::SkipTask if !exercise.offers(command) => return false,
-        Command::SkipTask if let Some(next) = exercise.after_skipping() => open(state, next),
+        Command::SkipTask => match exercise.after_skipping() {
+            Some(next) if exercise.offers(command) => open(state, next),
+            _ => return false,
+        },
         Command::OpenIncident if let Some(name) = exercise.incident() => {
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);
@@ -291,10 +301,11 @@ pub fn step(state: &mut State, input: Input) {
 fn handle_next(state: &mut State) {
     let Some(exercise) = shown_exercise(state) else { return };
 
-    // In a task, the attempt decides. While it plays, say what to do first. After a miss, restart.
-    // After a success, show the explanation, and move on at the next press.
+    // In a task, the learner injects faults to reach a goal, and the phase of the attempt decides.
+    // While it plays, say to wait. After a miss, restart. After a success, show the explanation,
+    // and move on at the next press.
     match exercise.attempt().map(|attempt| attempt.phase) {
-        Some(Phase::Playing) => return state.say(exercise.first()),
+        Some(Phase::Playing) => return state.say(exercise.pending_instruction()),
         Some(Phase::Missed) => return step(state, Input::Restart),
         Some(Phase::Reached) if open_explanation::is_open(state) => {
             state.clear_overlay();
@@ -332,9 +343,7 @@ fn pass_to_tutor(state: &mut State, input: Input) {
 
     save_progress(state);
     if is_over {
-        // Clear the home screen's cached list, so that it is rebuilt with this lesson marked as
-        // done.
-        state.home.listed = None;
+        state.home.mark_outdated();
         exam::show_new_result(state);
     }
 
@@ -350,7 +359,7 @@ pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
     let has_just_passed = exercise.pass_if_solved();
     if has_just_passed {
         save_progress(state);
-        state.home.listed = None;
+        state.home.mark_outdated();
     }
 }
 
@@ -363,7 +372,7 @@ fn save_progress(state: &mut State) {
     }
 
     let progress = exercise.tutor().progress(lab.session());
-    let error = (state.options.keep)(&exercise.name, &progress).err();
+    let error = state.options.save_progress(&exercise.name, &progress).err();
 
     let Some(exercise) = lab.exercise_mut() else { return };
     let is_repeated = exercise.save_error == error;

@@ -19,7 +19,7 @@ pub fn scroll_max(state: &State) -> usize {
 }
 
 /// Keeps the layout of the open help for the next frames, and forgets it once the help has closed.
-pub(crate) fn keep_layout(state: &mut State) {
+pub(crate) fn cache_layout(state: &mut State) {
     if !matches!(state.overlay(), Some(Overlay::Help(_))) {
         state.app_mut().help = None;
         return;

@@ -24,8 +24,7 @@ pub fn read(state: &mut State) -> bool {
         return false;
     }
 
-    // Make the home screen and the palette rebuild their lists.
-    state.home.listed = None;
+    state.home.mark_outdated();
     controllers::drive_lesson::reload(state);
     true
 }

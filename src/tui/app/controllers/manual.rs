@@ -243,7 +243,7 @@ fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
             let crash =
                 Sentence::CrashAfter { node: message.to, count: 1, name: pattern.name.clone() };
             let deliver = Sentence::Deliver(pattern);
-            return lab.say_both(&crash.to_string(), &deliver.to_string());
+            return lab.apply_rule_and_action(&crash.to_string(), &deliver.to_string());
         }
         _ => Sentence::Deliver(pattern),
     };

@@ -13,6 +13,7 @@ mod ending_tests;
 #[cfg(test)]
 mod evidence_tests;
 pub(super) mod exam;
+pub(super) mod explanation_jumps;
 pub mod help_text;
 #[cfg(test)]
 mod learner;
@@ -26,12 +27,14 @@ pub mod open_home_selection;
 pub mod palette_keys;
 #[cfg(test)]
 mod path_tests;
+mod pending_request;
 pub(crate) mod prompt_keys;
 pub(crate) mod run_spaced_review;
 pub(super) mod short_path;
 #[cfg(test)]
 mod short_path_tests;
 mod talk_keys;
+pub(super) mod try_fix;
 pub(crate) mod what_if;
 
 use crate::tui::app::state::State;

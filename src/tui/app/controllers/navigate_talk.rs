@@ -1,12 +1,11 @@
 //! Moves through a talk and puts its runs on the screen.
 //!
-//! A talk consists of steps (`beats`). A *stop* is a position at which it pauses: the title, the
-//! start of a step (`Phase::Begins`, where a question may be asked), or its end (`Phase::Stands`).
-//! `stand` jumps to a stop, and `play` animates the way there. A talk has either slides (a `deck`)
-//! or, in the older format, only a run that plays from stop to stop.
+//! A talk consists of steps. A *stop* is a position at which it pauses: the title, the start of a
+//! step (where a question may be asked), or the end of a step. `jump_to` shows a stop at once, and
+//! `play` animates the way there.
 //!
-//! The run is *on script* while it is as the talk prescribes. In *free play*, the speaker
-//! experiments with it in the lab, until `resume` restores the current stop.
+//! The speaker can also leave the script and experiment with the run in the lab, until `resume`
+//! restores the current stop.
 
 pub use super::talk_keys::key;
 pub(crate) use super::talk_keys::paste;
@@ -55,15 +54,15 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
             let has_hidden_votes = presenter.mode == TalkMode::Slide && presenter.votes().is_some();
             presenter.show_votes(has_hidden_votes);
         }
-        TalkAction::Experiment => begin_free_play(state),
+        TalkAction::Experiment => begin_experiment(state),
     }
 }
 
 /// Hands the run over to the speaker.
-fn begin_free_play(state: &mut State) {
+fn begin_experiment(state: &mut State) {
     let Some(presenter) = state.presenter_mut() else { return };
     presenter.mode = TalkMode::Experiment;
-    let has_slides = presenter.deck.is_some();
+    let has_slides = presenter.has_slides();
     if has_slides {
         presenter.played_us = None;
     }
@@ -81,14 +80,14 @@ fn begin_free_play(state: &mut State) {
     say_how_to_start_clock(state);
 }
 
-fn is_in_free_play(state: &State) -> bool {
+fn is_experimenting(state: &State) -> bool {
     state.presenter().is_some_and(|presenter| presenter.mode == TalkMode::Experiment)
 }
 
 /// Leaves a slide for the ordinary lab. A script's run opens in manual mode, as it always does.
 fn open_lab(state: &mut State) {
     perform(state, TalkAction::Experiment);
-    if is_in_free_play(state)
+    if is_experimenting(state)
         && let Some(lab) = &mut state.lab
         && !lab.session().scenario().is_scripted()
     {
@@ -119,7 +118,7 @@ pub(crate) fn open_next_run(state: &mut State) -> bool {
 }
 
 fn open_run_of_slide(state: &mut State, index: usize) {
-    if !is_in_free_play(state) {
+    if !is_experimenting(state) {
         return;
     }
     let Some(presenter) = state.presenter_mut() else { return };
@@ -161,7 +160,7 @@ pub(crate) fn take_over_run(state: &mut State, command: Command) {
             command,
             Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
         );
-    let has_slides = state.presenter().is_some_and(|presenter| presenter.deck.is_some());
+    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
     if is_for_slide || !has_slides || !is_uncovered(state) {
         return;
     }
@@ -194,7 +193,7 @@ pub(super) fn unblank(state: &mut State) -> bool {
 pub(super) fn is_on_script(state: &State) -> bool {
     let Some(presenter) = state.presenter() else { return false };
     let Some(lab) = &state.lab else { return false };
-    state.is_in_lab() && presenter.has_put(lab)
+    state.is_in_lab() && presenter.is_on_script(lab)
 }
 
 /// Returns whether the screen shows the talk's current step, with nothing opened over it.
@@ -246,7 +245,7 @@ fn submit_counts(state: &mut State) -> bool {
 pub(crate) fn resume(state: &mut State) {
     let Some(stop) = state.presenter().map(|presenter| presenter.stop) else { return };
     if !is_uncovered(state) && !is_vote_prompt_open(state) {
-        stand(state, stop);
+        jump_to(state, stop);
     }
 }
 
@@ -254,7 +253,7 @@ pub(crate) fn resume(state: &mut State) {
 pub(crate) fn is_playing_to_stop(state: &State) -> bool {
     let bounds = state.lab.as_deref().and_then(Lab::talk_bounds);
     let is_run_playing = bounds.is_some_and(|bounds| bounds.until.is_some());
-    let is_slide_moving = state.presenter().is_some_and(|presenter| presenter.played_us.is_some());
+    let is_slide_moving = state.presenter().is_some_and(Presenter::is_animating);
     is_run_playing || is_slide_moving
 }
 
@@ -264,11 +263,11 @@ fn advance(state: &mut State) {
     let Some(presenter) = state.presenter() else { return };
     let current = presenter.stop;
     if is_playing_to_stop(state) {
-        stand(state, current);
+        jump_to(state, current);
     } else if let Some(next) = presenter.talk.after(current) {
         play(state, next);
     } else {
-        stand(state, current);
+        jump_to(state, current);
         let quit = state.keymap.key(Action::Quit);
         state.say(format!("End of the talk. Press {quit} to quit."));
     }
@@ -278,18 +277,23 @@ fn advance(state: &mut State) {
 fn back(state: &mut State) {
     let Some(presenter) = state.presenter() else { return };
     let previous = presenter.talk.before(presenter.stop).unwrap_or(presenter.stop);
-    stand(state, previous);
+    jump_to(state, previous);
 }
 
 /// Replays the talk's current step. If the speaker has changed or left the scripted run, restores
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
     let Some(stop) = state.presenter().map(|presenter| presenter.stop) else { return };
-    if is_on_script(state) { play(state, stop) } else { stand(state, stop) }
+    if is_on_script(state) { play(state, stop) } else { jump_to(state, stop) }
 }
 
 /// Shows the run as it is at a position in the talk, without playing the events that lead there.
 pub fn stand(state: &mut State, stop: TalkPosition) {
+    jump_to(state, stop);
+}
+
+/// Does the work of `stand`, which is its released name.
+pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
     let meter = state.app().meter();
     let Some(presenter) = state.presenter_mut() else { return };
 
@@ -313,7 +317,7 @@ pub fn stand(state: &mut State, stop: TalkPosition) {
 /// Shows a position in the talk, and plays the events or the motion that lead there.
 fn play(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter() else { return };
-    if presenter.deck.is_some() {
+    if presenter.has_slides() {
         start_slide(state, stop);
     } else {
         play_run(state, stop);
@@ -322,7 +326,7 @@ fn play(state: &mut State, stop: TalkPosition) {
 
 /// Shows a slide, and starts its motion.
 fn start_slide(state: &mut State, stop: TalkPosition) {
-    stand(state, stop);
+    jump_to(state, stop);
     if state.app().meter().has_stopped() || state.options.reduced_motion {
         return;
     }
@@ -331,25 +335,27 @@ fn start_slide(state: &mut State, stop: TalkPosition) {
     }
 }
 
-/// Applies a talk step's commands and plays its run up to the given position.
+/// Applies a step's commands and plays its run up to `stop`, in a talk without slides.
 fn play_run(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter_mut() else { return };
     let step_start = TalkPosition::begins(stop.beat);
     let end_time = presenter.talk.at(stop);
-    let has_playback = stop.phase == Phase::Stands && end_time != presenter.talk.at(step_start);
+    let is_end_of_step = stop.phase == Phase::Stands;
+    let has_playback = is_end_of_step && end_time != presenter.talk.at(step_start);
     if !has_playback {
-        return stand(state, stop);
+        return jump_to(state, stop);
     }
 
     // Apply the step's own commands. A session schedules a command one microsecond after its clock,
     // hence the `+ 1`.
     let mut session = presenter.run_at(step_start);
+    let commands_until_stop = presenter.talk.done(stop);
     let applied_count = session.commands().len();
-    for (due_us, command) in presenter.talk.done(stop).into_iter().skip(applied_count) {
+    for (due_us, command) in commands_until_stop.into_iter().skip(applied_count) {
         if due_us > session.clock().0 + 1 {
             // Commands can be applied only before playback starts, but this one is due in the
             // middle of the talk's step. Skip the playback and show the step's end state.
-            return stand(state, stop);
+            return jump_to(state, stop);
         }
         session.apply(command);
     }
@@ -363,7 +369,7 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: Pla
     let lab = presenter.go_to(stop, session, bounds);
     let progress = presenter.kept();
 
-    // Close any screen that the speaker has opened during free play.
+    // Close any screen that the speaker has opened during an experiment.
     state.close_screens();
     state.open_run(lab);
     state.toast = None;
@@ -391,10 +397,10 @@ pub(crate) fn pause_if_reached(state: &mut State) {
     let stop = presenter.stop;
     if session.clock() == until {
         // Playback stopped exactly where the talk pauses. Cache the run's state, so that the call
-        // to `stand` below can show it without simulating it again.
+        // to `jump_to` below can show it without simulating it again.
         presenter.cache_session(session);
     }
-    stand(state, stop);
+    jump_to(state, stop);
 }
 
 /// Records the audience's vote counts for the talk's current question, parsed from `text`.

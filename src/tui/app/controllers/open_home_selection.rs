@@ -24,8 +24,10 @@ use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
 pub fn list(state: &mut State) {
-    // The listing has no way to report a damaged file, so read the progress once just to report it.
-    state.progress("");
+    // The listing has no way to report a damaged progress file, so check for one here.
+    if let Some(message) = state.options.progress_error() {
+        state.say(message);
+    }
     let listed = load_user_lessons::listed(state).chain((state.options.listing)()).collect();
     state.home.listed = Some(listed);
 

@@ -20,8 +20,7 @@ fn saved_progress(state: &mut State) -> BTreeMap<String, LessonProgress> {
 
 /// Starts a review, or reports that nothing is due.
 pub(crate) fn open(state: &mut State) {
-    // No lesson has an empty name, so this only checks whether the progress file can be read.
-    let (_, read_error) = state.options.progress("");
+    let read_error = state.options.progress_error();
     let saved = saved_progress(state);
     let remaining = VecDeque::from(review_plan::due(&saved, (state.options.today)()));
     if remaining.is_empty() {
@@ -39,12 +38,12 @@ pub(crate) fn open(state: &mut State) {
 
 /// Asks the next question, or ends the review.
 fn next_question(state: &mut State, mut review: Review) {
-    // Derive the questions' seeds from the date, so that they vary from day to day.
-    let turn = u64::from((state.options.today)() % 1_000);
+    // Derive the questions' seed from the date, so that they vary from day to day.
+    let seed = u64::from((state.options.today)() % 1_000);
     while let Some(topic) = review.remaining.pop_front() {
         review.number += 1;
         // Skip a question that no longer exists.
-        if let Some((tutor, session)) = Tutor::review(review_plan::bank(), topic.question, turn) {
+        if let Some((tutor, session)) = Tutor::review(review_plan::bank(), topic.question, seed) {
             let mut lab = Lab::new(session, "review".to_owned());
             lab.guide = Some(Box::new(LessonController::review(topic, tutor, review)));
             lab.reset_view();
@@ -57,7 +56,7 @@ fn next_question(state: &mut State, mut review: Review) {
 fn show_result(state: &mut State, review: Review) {
     let today = (state.options.today)();
     let next_review_day = review_plan::next_day(&saved_progress(state), today);
-    state.home.listed = None;
+    state.home.mark_outdated();
     state.replace_run(ReviewResult::new(review.results, today, next_review_day));
 }
 
@@ -71,11 +70,11 @@ pub(crate) fn finish_question(state: &mut State) {
     for ScheduleId { lesson, key } in topic.schedules() {
         let mut progress = state.progress(lesson);
         progress.reviewed(key, is_right, (state.options.today)());
-        if let Err(reason) = (state.options.keep)(lesson, &progress) {
+        if let Err(reason) = state.options.save_progress(lesson, &progress) {
             state.say(reason);
         }
     }
 
-    state.home.listed = None;
+    state.home.mark_outdated();
     next_question(state, review);
 }

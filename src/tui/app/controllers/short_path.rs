@@ -29,10 +29,10 @@ pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
         Stop::AfterPath(name) => return drive_lesson::open(state, name),
     }
 
-    if let Err(reason) = (state.options.keep)(PROGRESS_NAME, &stop.progress()) {
+    if let Err(reason) = state.options.save_progress(PROGRESS_NAME, &stop.progress()) {
         state.say(reason);
     }
-    state.home.listed = None;
+    state.home.mark_outdated();
 }
 
 /// Opens a lesson, and makes its end lead to the stop `next` on the path.

@@ -1,0 +1,81 @@
+//! Jumps from the explanation panel to a moment of the run, and back.
+//!
+//! The moment is either that of the selected sentence, or the *turning point*: the time at which
+//! the failure's probability rose most steeply.
+
+use super::open_explanation::is_open;
+use crate::lab::Seek;
+use crate::sim::Instant;
+use crate::tui::app::state::State;
+use crate::tui::input::action::Action;
+use crate::tui::lab::explained::Jump;
+use crate::tui::lab::remedy_search::RemedySearch;
+
+/// Closes the panel, and shows the run at the time of a sentence.
+pub(super) fn jump_to_sentence(state: &mut State, time: Instant) {
+    let Some(lab) = state.shown_lab() else { return };
+    let origin = lab.session().position().moves;
+    lab.seek(Seek::Time(time));
+    let destination = lab.session().position().moves;
+    lab.running = false;
+    lab.why.jump = Some(Jump { origin, destination });
+    lab.refresh();
+
+    let back = state.keymap.key(Action::PreviousMilestone);
+    state.clear_overlay();
+    state.say(format!("This is the run at {time}. Press {back} to go back."));
+}
+
+/// Handles the two keys that seek to the moment at which the explained failure's probability rose
+/// most steeply, and back to the previous position. Returns whether the action was handled.
+pub(crate) fn handle_jump_key(state: &mut State, action: Action) -> bool {
+    match action {
+        Action::NextMilestone if is_open(state) => jump_to_turning_point(state),
+        Action::PreviousMilestone if !is_open(state) => jump_back(state),
+        _ => false,
+    }
+}
+
+/// Seeks to where the failure's probability rose most steeply. Returns whether that is known.
+fn jump_to_turning_point(state: &mut State) -> bool {
+    let Some(lab) = state.shown_lab() else { return false };
+    let Some(search) = lab.remedy_search() else { return false };
+    let Some(turning_point) = search.turning_point() else { return false };
+
+    let origin = lab.session().position().moves;
+    lab.seek(Seek::Time(turning_point));
+    let destination = lab.session().position().moves;
+    if let Some(search) = lab.remedy_search_mut() {
+        search.set_jump(Some(Jump { origin, destination }));
+    }
+    lab.why.jump = None;
+    lab.refresh();
+
+    let back = state.keymap.key(Action::PreviousMilestone);
+    state.clear_overlay();
+    state.say(format!("This is the turning point. Press {back} to go back."));
+    true
+}
+
+/// Undoes a jump from the explanation, unless the run has moved since. Returns whether it did.
+pub(super) fn jump_back(state: &mut State) -> bool {
+    let Some(lab) = state.shown_lab() else { return false };
+    let turning_point_jump = lab.remedy_search().and_then(RemedySearch::jump);
+    let Some(Jump { origin, destination }) = lab.why.jump.or(turning_point_jump) else {
+        return false;
+    };
+    if lab.session().position().moves != destination {
+        return false;
+    }
+
+    if let Some(search) = lab.remedy_search_mut() {
+        search.set_jump(None);
+    }
+    lab.why.jump = None;
+    lab.seek(Seek::Moves(origin));
+    lab.refresh();
+
+    state.clear_overlay();
+    state.say("back at the previous position");
+    true
+}

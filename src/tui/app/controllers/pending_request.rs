@@ -1,0 +1,59 @@
+//! Explains why a request is still waiting, for when the run has no failure to explain yet.
+
+use super::open_explanation::is_error;
+use crate::causes::{Brief, Chain, explain_pending_request};
+use crate::oracles::{self, Finding};
+use crate::tui::lab::Lab;
+use crate::tui::lab::explained::{Explained, WhyCursor};
+use crate::tui::lab::questions::Questions;
+
+/// Makes a request that is still waiting the only page of the explanation panel. Returns whether
+/// there is such a request.
+pub(super) fn open(lab: &mut Lab) -> bool {
+    let open_finding = lab.why.questions.open_question().map(|question| &question.asked);
+    let oracle_finding = open_finding.filter(|finding| finding.is_from_oracle());
+    let Some((chain, brief)) = explain(lab, oracle_finding) else { return false };
+
+    lab.why.questions = Questions::default();
+    lab.why.cursor = WhyCursor::default();
+    lab.cancel_analysis();
+
+    // This explanation replaces any earlier one of a pending request.
+    lab.chains.retain(|cached| !explain_pending_request::is_of_one(cached));
+    lab.why.briefs.retain(|known| lab.chains.iter().any(|cached| cached.finding == known.finding));
+    lab.why.briefs.push(Explained::new(lab.session(), chain.finding.clone(), brief));
+    lab.chains.insert(0, chain);
+    true
+}
+
+/// Returns whether the request that a finding is about still has no response.
+pub(super) fn is_pending(lab: &Lab, finding: &Finding) -> bool {
+    let mut pending_requests = lab.session().panel().truth().history().open();
+    pending_requests.any(|request| {
+        let (client, number) = request.call;
+        oracles::Subject::Call(client, number) == finding.subject
+    })
+}
+
+/// Explains why the oldest pending request is still waiting. Returns `None` if there is a failure
+/// to explain instead, if the wait is ordinary, or if it is within the SLO and no fault causes it.
+fn explain(lab: &Lab, finding: Option<&Finding>) -> Option<(Chain, Brief)> {
+    let (waited, slo) = explain_pending_request::longest_wait(lab.session())?;
+    let exceeds_slo = waited > slo;
+    // Without a finding, any unusual wait is worth explaining. A wait displaces a finding only if
+    // it exceeds the SLO, and the finding is a mere error that the user has not selected.
+    let needs_explanation = match finding {
+        None => explain_pending_request::is_unusual(waited, slo),
+        Some(finding) => {
+            let is_selected = Some(finding.event) == lab.event;
+            is_error(finding) && exceeds_slo && !is_selected
+        }
+    };
+    if !needs_explanation {
+        return None;
+    }
+
+    let (chain, brief) = explain_pending_request::explain(lab.session())?;
+    let is_caused_by_fault = !chain.faults.is_empty();
+    (exceeds_slo || is_caused_by_fault).then_some((chain, brief))
+}
