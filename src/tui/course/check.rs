@@ -1,12 +1,9 @@
 //! Checks a lesson for its author: draws every page off screen, and warns of anything that does not
 //! fit, or that uses a glossary term before the course has introduced it.
 //!
-//! A lesson is a list of *steps*, and a step is a list of *beats*. A beat is one page: a statement,
-//! a question or a task. The step's *cast* lists what its picture shows, and each entry is a
-//! `Member`. A *turn* is a beat with the choices made so far. A beat's text can *point* at items in
-//! the picture.
+//! A *beat* is one page of a lesson, and a *step* is a group of beats that share a picture.
 //!
-//! `check` returns the warnings. `unknown_names` separately checks the members that show a
+//! `check` returns the warnings. `unknown_names` separately checks the pictures that show a
 //! dashboard from the on-call game.
 
 use std::collections::BTreeSet;
@@ -76,27 +73,28 @@ fn check_page(
     (width, height): (u16, u16),
 ) -> Option<Problem> {
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    let shown = page::draw(screen, context, buf.area, &mut buf, &mut Drawn::default());
+    let report = page::draw(screen, context, buf.area, &mut buf, &mut Drawn::default());
     let warning = |message: &str, expected: &str| {
         Some(Problem::at(&[], format!("at {width}x{height}, {message}"), expected))
     };
 
-    if shown.overflows || text_in(&buf, buf.area).concat().contains('…') {
+    if report.overflows || text_in(&buf, buf.area).concat().contains('…') {
         return warning(
             "this does not fit on the screen",
             "a smaller cast, or shorter names and choices",
         );
     }
-    if let Some(target) = shown.missing.first() {
+    // The text can point at an item by name, to highlight it in the picture.
+    if let Some(target) = report.missing.first() {
         return warning(
             &format!("this points at `{target}`, which is not on the screen"),
             "a smaller cast, another view, or the text that the picture has",
         );
     }
-    if shown.has_hidden_message {
+    if report.has_hidden_message {
         return warning("a message has no room for its label", "`view: Sequence`");
     }
-    if let Some(term) = unknown_term(&text_in(&buf, shown.picture), known) {
+    if let Some(term) = unknown_term(&text_in(&buf, report.picture), known) {
         return warning(
             &format!("the picture shows the term \"{term}\" before it is introduced"),
             "the term in bold, in this beat or before",
@@ -122,7 +120,8 @@ fn check_dashboard(member: &Member) -> Option<Problem> {
     Some(unknown_name_error(&[Field("probed")], probed, "a node of this case", nodes))
 }
 
-/// Lists the dashboards whose case or probed node does not exist.
+/// Lists the dashboards whose case or probed node does not exist. A dashboard is one `Member` of a
+/// step's `cast`, the list of what its picture shows.
 pub(crate) fn unknown_names(lesson: &CourseLesson) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (step_index, step) in lesson.steps.iter().enumerate() {
@@ -152,14 +151,14 @@ impl Checker<'_> {
         let beat = player.beat();
         self.known.extend(glossary_names(&markup::terms(&beat.text())));
 
-        self.check_turn(player, &path(place, &[Field("text")]));
+        self.check_state(player, &path(place, &[Field("text")]));
         for (index, outcome) in outcomes.iter().enumerate() {
-            self.check_turn(outcome, &path(place, &beat.choice_path(index)));
+            self.check_state(outcome, &path(place, &beat.choice_path(index)));
         }
     }
 
     /// Adds at most one warning for what `player` shows now, and none that its step already has.
-    fn check_turn(&mut self, player: &Player, path: &[PathStep]) {
+    fn check_state(&mut self, player: &Player, path: &[PathStep]) {
         // Skip a text that refers to something that the run lacks. That is already an error.
         let phrase = player.reply().map_or_else(|| player.text(), |reply| reply.phrase);
         if course::untrue(&phrase, player.turn().picture(), &[]).is_some() {
@@ -181,9 +180,10 @@ impl Checker<'_> {
     /// the animation that has one.
     fn check_frames(&mut self, player: &Player) -> Option<Problem> {
         self.screen.player = player.clone();
-        self.screen.begin_motion(0);
+        self.screen.start_animation(0);
 
         let frame_ends = motion::frame_ends(&player.turn().frames);
+        // As a value of `played_us`, `None` shows the page after the animation.
         let mut moments = vec![None];
         moments.extend(frame_ends.into_iter().rev().map(Some));
         for played_us in moments {

@@ -1,7 +1,6 @@
 //! Lays out the numbered choices of a lesson's question or task, and marks those already tried.
 //!
-//! A *beat* is one page of a lesson, and the *turn* records the learner's choices on it. A choice
-//! may start an animation, during which `played_us` is set.
+//! A *beat* is one page of a lesson, and the *turn* records the learner's choices on it.
 
 use super::LessonScreen;
 use crate::lessons::course::format::Beat;
@@ -11,8 +10,8 @@ use crate::tui::page::choices::{Choice, Choices, Look};
 /// Decides how to draw the choice at `index`.
 fn look(screen: &LessonScreen, index: usize) -> Look {
     let turn = screen.player.turn();
-    let is_moving = screen.played_us.is_some();
-    let is_being_played = is_moving && turn.latest_choice() == Some(index);
+    let is_animating = screen.is_animating();
+    let is_being_played = is_animating && turn.latest_choice() == Some(index);
     if screen.selected == Some(index) || is_being_played {
         return Look::Selected;
     }
@@ -25,7 +24,7 @@ fn look(screen: &LessonScreen, index: usize) -> Look {
     if let Beat::Ask { options, .. } = screen.player.beat()
         && !turn.chosen.is_empty()
     {
-        return if options[index].is_right() && !is_moving { Look::Right } else { Look::Other };
+        return if options[index].is_right() && !is_animating { Look::Right } else { Look::Other };
     }
     Look::Open
 }

@@ -1,9 +1,7 @@
 //! The last page of a lesson: the score, what it taught, and what to do next.
 //!
 //! The page is a list of labelled paragraphs, which `paragraphs` puts in order. A learner who
-//! misses the pass mark by some number of answers (the *shortfall*) is offered a *retry*, and
-//! passes with that many right answers in a row (the *streak*). The *30-minute path* is a short
-//! route through the course.
+//! misses the pass mark is offered a *retry*: more questions, with which they can still pass.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -64,15 +62,19 @@ fn verdict(player: &Player) -> Paragraph {
         "{} of {} questions right, not counting predictions and tasks.",
         score.right, score.asked
     );
-    match player.shortfall() {
-        0 => Paragraph::new("Passed", format!("{result} {goal}")),
-        _ if player.passes() => Paragraph::new("Passed", format!("You passed the retry. {goal}")),
-        1 => Paragraph::new("Almost there", format!("One more question to pass. You got {result}")),
-        _ => {
-            let pass_mark = player.lesson.pass_mark();
-            Paragraph::new("Not passed", format!("{result} You need {pass_mark}."))
-        }
+    let answers_short = player.shortfall();
+    if answers_short == 0 {
+        return Paragraph::new("Passed", format!("{result} {goal}"));
     }
+    if player.passes() {
+        return Paragraph::new("Passed", format!("You passed the retry. {goal}"));
+    }
+    if answers_short == 1 {
+        let text = format!("One more question to pass. You got {result}");
+        return Paragraph::new("Almost there", text);
+    }
+    let pass_mark = player.lesson.pass_mark();
+    Paragraph::new("Not passed", format!("{result} You need {pass_mark}."))
 }
 
 fn missed_line(question: &MissedQuestion<'_>) -> String {
@@ -119,12 +121,16 @@ fn retry_offer(screen: &LessonScreen) -> Option<Paragraph> {
     }
 
     let has_retried = player.retry_answers() > 0;
+    // A learner who is two answers short of the pass mark needs two right answers in a row.
     let answers_needed = player.shortfall() - player.streak();
-    let instruction = match answers_needed {
-        _ if !retry::has_questions(&screen.name) => "Answer the missed questions again.".to_owned(),
-        1 if !has_retried => "Answer a new question about what you missed.".to_owned(),
-        1 => "To pass, get one other question right.".to_owned(),
-        count => format!("To pass, get {count} other questions right in a row."),
+    let instruction = if !retry::has_questions(&screen.name) {
+        "Answer the missed questions again.".to_owned()
+    } else if answers_needed != 1 {
+        format!("To pass, get {answers_needed} other questions right in a row.")
+    } else if has_retried {
+        "To pass, get one other question right.".to_owned()
+    } else {
+        "Answer a new question about what you missed.".to_owned()
     };
 
     let missed_last = has_retried && player.streak() == 0;
@@ -137,7 +143,7 @@ fn task_offer(screen: &LessonScreen) -> Option<Paragraph> {
     Some(Paragraph::new("Your turn", format!("{title}. You inject the fault yourself.")))
 }
 
-/// Says what comes next, if the learner is on the 30-minute path.
+/// Says what comes next, if the learner is on the 30-minute path, a short route through the course.
 fn path_offer(screen: &LessonScreen) -> Option<Paragraph> {
     let text = match screen.next_stop? {
         Stop::AfterPath(name) => {

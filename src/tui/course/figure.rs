@@ -3,11 +3,9 @@
 //!
 //! The *cast* lists what the picture shows, and each entry is a `Member`. `cast::draw` draws most
 //! members. This file adds those that come from other screens, such as an incident's map or an
-//! on-call dashboard. A `Day` is the run of an incident, and a *scene* is the part of a picture for
-//! one run.
+//! on-call dashboard.
 //!
-//! A *pointer* links words of the sentence to items in the picture. Both get the same colour, or
-//! *ink*.
+//! A *pointer* links words of the sentence to items in the picture. Both get the same colour.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +14,7 @@ use ratatui::layout::Rect;
 
 use crate::lessons::course::format::Member;
 use crate::lessons::course::markup::{Phrase, Piece};
-use crate::lessons::course::picture::{Day, Picture};
+use crate::lessons::course::picture::{Day as IncidentState, Picture};
 use crate::oncall::investigation::Dashboard;
 use crate::tui::boards::lesson_figures;
 use crate::tui::cast::{self, Motion, motion};
@@ -51,11 +49,16 @@ pub(crate) struct FigureReport {
     pub pointer_colours: Vec<StyleRole>,
 }
 
-/// Wraps a sentence, after the prefix `lead`. The words of a pointer get its colour from `inks`.
-pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16) -> Vec<Spans> {
-    let mut spans = lead;
+/// Wraps a sentence after `prefix`. `colours` has the colour for the words of each pointer.
+pub(crate) fn rows(
+    pieces: &[Piece],
+    prefix: Spans,
+    colours: &[StyleRole],
+    width: u16,
+) -> Vec<Spans> {
+    let mut spans = prefix;
     for piece in pieces {
-        let pointer_style = piece.pointer.and_then(|pointer| inks.get(pointer).copied());
+        let pointer_style = piece.pointer.and_then(|pointer| colours.get(pointer).copied());
         let plain_style = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
         spans.push((pointer_style.unwrap_or(plain_style), piece.text.clone()));
     }
@@ -84,11 +87,12 @@ impl Figure<'_> {
     fn draw_map(
         &self,
         picture: &Picture,
-        day: &Day,
+        outage: &IncidentState,
         context: &Context<'_>,
         canvas: &mut Canvas<'_>,
     ) -> u16 {
         let Some(labels) = self.cast.iter().find_map(Member::map_labels) else { return 0 };
+        // A scene is the part of a picture that shows one run.
         let scene = &picture.scenes[0];
         let gap = u16::from(self.is_roomy);
         let heading_rows = 1 + u16::from(!scene.title.is_empty());
@@ -99,7 +103,7 @@ impl Figure<'_> {
             self.played_us.and_then(|played_us| played_us.checked_sub(motion::end_us(self.frames)));
         let claims = self.pointing.pointers.iter().flatten();
         let subjects: Vec<&str> = claims.map(|claim| claim.target.trim_matches('\'')).collect();
-        let map = Map { labels, subjects: Some(&subjects), trip_us, ..Map::of(&day.run) };
+        let map = Map { labels, subjects: Some(&subjects), trip_us, ..Map::of(&outage.run) };
         map.draw(context.theme, area, canvas.buf);
         let map_rows = map.height(context.theme, area.width);
 
@@ -111,16 +115,16 @@ impl Figure<'_> {
         }
         let (_, below_map) = split_top(area, map_rows);
         let (chart_area, _) = split_top(below_map, free_rows.min(HISTORY_ROWS_MAX));
-        let chart_rows = incident::draw_history(&day.run, context.theme, chart_area, canvas.buf);
+        let chart_rows = incident::draw_history(&outage.run, context.theme, chart_area, canvas.buf);
         gap + map_rows + chart_rows
     }
 
-    /// Draws a member that is borrowed from another screen, and returns the number of rows used.
-    /// Returns `None` for any other member.
+    /// Draws an *excerpt*, a member that is borrowed from another screen, and returns the number
+    /// of rows used. Returns `None` for any other member.
     fn draw_excerpt(
         &self,
         member: &Member,
-        day: Option<&Day>,
+        outage: Option<&IncidentState>,
         context: &Context<'_>,
         area: Rect,
         buf: &mut Buffer,
@@ -133,7 +137,7 @@ impl Figure<'_> {
             Member::Dashboard { shows, .. } => {
                 Some(excerpt::draw(context, self.dashboard?, shows, area, buf))
             }
-            Member::Cascade => Some(incident::draw_cascade(&day?.run, context.theme, area, buf)),
+            Member::Cascade => Some(incident::draw_cascade(&outage?.run, context.theme, area, buf)),
             _ => None,
         }
     }
@@ -142,9 +146,9 @@ impl Figure<'_> {
     pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> FigureReport {
         let area = canvas.area;
         let (picture, percent) = motion::frame(self.frames, self.played_us);
-        let day = picture.scenes.first().and_then(|scene| scene.day.as_ref());
-        let map_rows = match day {
-            Some(day) => self.draw_map(&picture, day, context, canvas),
+        let outage = picture.scenes.first().and_then(|scene| scene.day.as_ref());
+        let map_rows = match outage {
+            Some(outage) => self.draw_map(&picture, outage, context, canvas),
             None => 0,
         };
 
@@ -163,7 +167,7 @@ impl Figure<'_> {
         // Draw the excerpts. With an excerpt or a map, a pointer's target may be anywhere in the
         // area.
         for member in self.cast {
-            let excerpt_rows = self.draw_excerpt(member, day, context, area, canvas.buf);
+            let excerpt_rows = self.draw_excerpt(member, outage, context, area, canvas.buf);
             if excerpt_rows.is_some() || member.map_labels().is_some() {
                 height = excerpt_rows.unwrap_or(height);
                 anchors.overflows |= height > area.height;
@@ -175,6 +179,7 @@ impl Figure<'_> {
         let pointers = if is_moving { &[][..] } else { &self.pointing.pointers };
         let pointed = anchors.point(&picture, pointers, canvas);
 
+        // The cast selects messages by words. Report the words whose messages were all left out.
         let wanted_words = picture.scenes.iter().flat_map(|scene| &scene.wanted);
         let omitted = wanted_words.filter(|word| !anchors.drawn_words.contains(word));
         FigureReport {

@@ -1,15 +1,16 @@
 //! The screen of a course lesson (file format version 3).
 //!
-//! A lesson is a sequence of *beats*. A beat is one page, with a text, a picture and perhaps
-//! choices. The picture's *cast* lists what it shows, and its *motion* is its animation. The
-//! `Player` holds the learner's position and answers, and this screen adds the state of the
-//! display.
+//! A lesson is a sequence of *beats*. A beat is one page, with a text, a picture that may be
+//! animated, and perhaps choices. The `Player` holds the learner's position and answers, and this
+//! screen adds the state of the display.
 //!
-//! `page` draws a beat and `end_page` the score, `keys` handles commands, and `retry` asks more
-//! questions after a failed lesson. `check` finds layout problems for a lesson's author.
+//! `page` draws a beat and `keys` handles its commands. `end_page` and `end_keys` do the same for
+//! the last page, and `retry` asks more questions after a failed lesson. `check` finds layout
+//! problems for a lesson's author.
 
 mod check;
 mod choices;
+mod end_keys;
 mod end_page;
 pub(crate) mod figure;
 mod keys;
@@ -44,12 +45,12 @@ pub(crate) struct LessonScreen {
     pub player: Player,
     /// The lesson that the learner failed, set aside while `player` holds a question of the retry.
     failed_lesson: Option<Player>,
-    /// For how long the latest motion has played, or `None` once it is over.
+    /// For how long the latest animation has played, or `None` once it is over.
     played_us: Option<u64>,
     /// The index of the choice that is highlighted, but not yet confirmed.
     selected: Option<usize>,
     scroll: usize,
-    /// The case from the on-call game whose dashboard the cast shows. It is cached because
+    /// The case from the on-call game whose dashboard the picture shows. It is cached because
     /// generating it takes a moment.
     on_call_case: Option<OnCallCase>,
     /// The error in the lesson's file, if an edit made it invalid.
@@ -60,7 +61,7 @@ pub(crate) struct LessonScreen {
 
 #[derive(Debug)]
 struct OnCallCase {
-    /// The member of the cast for which the case was generated.
+    /// The entry of the picture's contents (its `cast`) for which the case was generated.
     member: Member,
     dashboard: Dashboard,
 }
@@ -78,7 +79,7 @@ impl LessonScreen {
             file_error: None,
             next_stop: None,
         };
-        screen.begin_motion(0);
+        screen.start_animation(0);
         screen
     }
 
@@ -86,13 +87,13 @@ impl LessonScreen {
     pub fn revise(&mut self, lesson: Arc<CourseLesson>) {
         if lesson != self.player.lesson {
             self.player.revise(lesson);
-            self.begin_motion(0);
+            self.start_animation(0);
         }
     }
 
     /// Carries out `change`, which may run simulations. If the learner interrupts them, the player
     /// is left incomplete, so this restores it.
-    fn unless_stopped(
+    fn undo_if_interrupted(
         &mut self,
         change: impl FnOnce(&mut LessonScreen) -> Option<Vec<Request>>,
     ) -> Option<Vec<Request>> {
@@ -103,22 +104,31 @@ impl LessonScreen {
             return requests;
         }
         self.player = before;
-        self.show_at_rest();
+        self.show_last_frame();
         Some(say("Stopped. Nothing has changed."))
     }
 
-    /// Plays the frames of the beat, as if `played_us` had passed already.
-    fn begin_motion(&mut self, played_us: u64) {
-        let has_motion = self.player.turn().frames.len() > 1 && !self.player.is_over;
-        self.played_us = has_motion.then_some(played_us);
+    /// Returns whether the picture has more than one frame to play.
+    fn has_animation(&self) -> bool {
+        self.player.turn().frames.len() > 1
+    }
+
+    const fn is_animating(&self) -> bool {
+        self.played_us.is_some()
+    }
+
+    /// Shows the current beat, and plays its animation, if any, from `played_us` on.
+    fn start_animation(&mut self, played_us: u64) {
+        let should_play = self.has_animation() && !self.player.is_over;
+        self.played_us = should_play.then_some(played_us);
         self.selected = None;
         self.scroll = 0;
         self.load_on_call_case();
     }
 
-    /// Shows the beat as it is after its motion.
-    fn show_at_rest(&mut self) {
-        self.begin_motion(0);
+    /// Shows the beat as it is after its animation.
+    fn show_last_frame(&mut self) {
+        self.start_animation(0);
         self.played_us = None;
     }
 
@@ -164,11 +174,11 @@ impl Screen for LessonScreen {
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        self.unless_stopped(|screen| screen.perform(command, context))
+        self.undo_if_interrupted(|screen| screen.perform(command, context))
     }
 
     fn click(&mut self, row: Option<usize>, context: &Context<'_>) -> Vec<Request> {
-        self.unless_stopped(|screen| Some(screen.choose(row?, context))).unwrap_or_default()
+        self.undo_if_interrupted(|screen| Some(screen.choose(row?, context))).unwrap_or_default()
     }
 
     fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
@@ -176,7 +186,7 @@ impl Screen for LessonScreen {
     }
 
     fn is_playing(&self) -> bool {
-        self.played_us.is_some()
+        self.is_animating()
     }
 
     fn play(&mut self, real_us: u64, context: &Context<'_>) {

@@ -16,8 +16,6 @@
 //!
 //! A short page has no room for both the question and the reply. Once answered, its question moves
 //! up to the end of the introduction.
-//!
-//! Words of a text can *point* at items in the picture. `inks` holds the colour of each pointer.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -113,8 +111,8 @@ impl Layout<'_> {
         page::gap(self.page)
     }
 
-    /// Returns whether an answered question stays beneath the picture, as it always does in a
-    /// retry.
+    /// Returns whether the page gets the tall layout, in which an answered question stays beneath
+    /// the picture. A retry always does.
     fn is_tall(&self) -> bool {
         self.page.height >= TALL_PAGE_ROWS_MIN || self.screen.is_in_retry()
     }
@@ -132,16 +130,18 @@ impl Layout<'_> {
         rows
     }
 
-    fn intro(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
-        rows(pieces, Vec::new(), inks, self.width())
+    /// Wraps an introduction. Words that point at an item in the picture get that item's colour
+    /// from `colours`, which may be empty if the text is only measured.
+    fn intro(&self, pieces: &[Piece], colours: &[StyleRole]) -> Vec<Spans> {
+        rows(pieces, Vec::new(), colours, self.width())
     }
 
-    fn question(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
-        rows(&styled_as_terms(pieces), Vec::new(), inks, self.width())
+    fn question(&self, pieces: &[Piece], colours: &[StyleRole]) -> Vec<Spans> {
+        rows(&styled_as_terms(pieces), Vec::new(), colours, self.width())
     }
 
     /// Wraps an introduction and its question as one paragraph.
-    fn answered(&self, text: &BeatText) -> Vec<Spans> {
+    fn intro_with_question(&self, text: &BeatText) -> Vec<Spans> {
         rows(
             &[text.intro(), &styled_as_terms(text.question())].concat(),
             Vec::new(),
@@ -150,10 +150,10 @@ impl Layout<'_> {
         )
     }
 
-    fn reply(&self, reply: &Phrase, is_right: bool, inks: &[StyleRole]) -> Vec<Spans> {
+    fn reply(&self, reply: &Phrase, is_right: bool, colours: &[StyleRole]) -> Vec<Spans> {
         let (style, mark) =
             if is_right { (StyleRole::Title, "✓ ") } else { (StyleRole::Failure, "✗ ") };
-        rows(&reply.pieces, vec![(style, mark.to_owned())], inks, self.width())
+        rows(&reply.pieces, vec![(style, mark.to_owned())], colours, self.width())
     }
 
     /// Returns the rows of a beat's longest reply, or `None` if it has no choices.
@@ -188,7 +188,7 @@ impl Layout<'_> {
             return TextRows { above: intro_rows, beneath };
         }
 
-        let answered = self.answered(&BeatText::of(beat, latest_picture));
+        let answered = self.intro_with_question(&BeatText::of(beat, latest_picture));
         // The answered question may use the blank row above the picture, so that the picture does
         // not lose a row.
         let answered_rows =
@@ -218,7 +218,7 @@ impl Layout<'_> {
     fn draw_text(
         &self,
         text: &BeatText,
-        inks: &[StyleRole],
+        colours: &[StyleRole],
         mut above: Rect,
         beneath: Rect,
         canvas: &mut Canvas<'_>,
@@ -230,20 +230,21 @@ impl Layout<'_> {
 
         let is_answered = !turn.chosen.is_empty();
         if is_answered && !self.is_tall() {
-            draw_rows(&self.answered(text), above, canvas);
+            draw_rows(&self.intro_with_question(text), above, canvas);
             return beneath;
         }
 
-        // After an answer, the colours belong to the pointers of the reply.
-        let inks = if is_answered { &[] } else { inks };
-        draw_rows(&self.intro(text.intro(), inks), above, canvas);
-        let below_question = draw_rows(&self.question(text.question(), inks), beneath, canvas);
+        // After an answer, the picture highlights what the reply points at, so `colours` no longer
+        // applies to these texts.
+        let colours = if is_answered { &[] } else { colours };
+        draw_rows(&self.intro(text.intro(), colours), above, canvas);
+        let below_question = draw_rows(&self.question(text.question(), colours), beneath, canvas);
         let (_, below_gap) = split_top(below_question, self.gap());
         below_gap
     }
 }
 
-/// Draws the step's cast in the canvas's area, and marks what the phrase points at.
+/// Draws the step's picture in the canvas's area, and highlights the items that `pointing` names.
 fn draw_picture(
     screen: &LessonScreen,
     pointing: &Phrase,
@@ -275,7 +276,7 @@ pub(super) fn draw(
     let layout = Layout { screen, page };
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
 
-    page::draw_header(&title(screen), screen.dots(), page, &mut canvas);
+    page::draw_header(&title(screen), screen.progress_dots(), page, &mut canvas);
     let (_, below_header) = split_top(page, HEADER_ROWS + layout.gap());
     let body = draw_footer(screen, context, below_header, &mut canvas, drawn);
 
@@ -287,31 +288,32 @@ pub(super) fn draw(
     let (intro_area, below_intro) = split_top(body, reserved.above + BLANK_ROWS_ABOVE_PICTURE);
 
     // The picture is drawn first, because it decides the colours of the words that point at it.
-    let mut shown = FigureReport::default();
+    let mut report = FigureReport::default();
     let mut picture_rows = 0;
-    if !player.step().cast.is_empty() {
+    let has_picture = !player.step().cast.is_empty();
+    if has_picture {
         let height = below_intro.height.saturating_sub(reserved.beneath);
         canvas.area = Rect { height, ..below_intro };
         let pointing = reply.as_ref().map_or(&text.phrase, |reply| &reply.phrase);
-        shown = draw_picture(screen, pointing, context, &mut canvas);
-        picture_rows = shown.height.min(canvas.area.height) + BLANK_ROWS_BENEATH_PICTURE;
+        report = draw_picture(screen, pointing, context, &mut canvas);
+        picture_rows = report.height.min(canvas.area.height) + BLANK_ROWS_BENEATH_PICTURE;
     }
     canvas.area = body;
 
     let (_, below_picture) = split_top(below_intro, picture_rows);
     let choices_area =
-        layout.draw_text(&text, &shown.pointer_colours, intro_area, below_picture, &mut canvas);
+        layout.draw_text(&text, &report.pointer_colours, intro_area, below_picture, &mut canvas);
     let choices = choices::current(screen, page.width);
     drawn.rows.extend(choices.places(choices_area));
     let below_choices = draw_rows(&choices.rows, choices_area, &mut canvas);
 
     // Show the reply only once the animation is over.
     if let Some(reply) = reply
-        && screen.played_us.is_none()
+        && !screen.is_animating()
     {
         let (_, reply_area) = split_top(below_choices, layout.gap());
-        let rows = layout.reply(&reply.phrase, reply.is_right, &shown.pointer_colours);
+        let rows = layout.reply(&reply.phrase, reply.is_right, &report.pointer_colours);
         draw_rows(&rows, reply_area, &mut canvas);
     }
-    shown
+    report
 }

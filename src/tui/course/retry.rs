@@ -27,7 +27,7 @@ impl LessonScreen {
             }
             None => self.player.retry_missed(),
         }
-        self.begin_motion(0);
+        self.start_animation(0);
     }
 
     /// Counts the answer that has just been given, if its question is one of a retry.
@@ -42,7 +42,7 @@ impl LessonScreen {
     pub(super) fn leave_retry(&mut self) {
         if let Some(lesson) = self.failed_lesson.take() {
             self.player = lesson;
-            self.begin_motion(0);
+            self.start_animation(0);
         }
     }
 
@@ -64,12 +64,12 @@ impl LessonScreen {
         } else {
             self.player.start_over();
         }
-        self.begin_motion(0);
+        self.start_animation(0);
     }
 
     /// Returns how many of the header's progress dots are filled, and their total. They count
     /// pages, or right answers during a retry.
-    pub(super) fn dots(&self) -> StepCount {
+    pub(super) fn progress_dots(&self) -> StepCount {
         match &self.failed_lesson {
             Some(lesson) => StepCount { reached: lesson.streak(), total: lesson.shortfall() },
             None => self.player.position(),
