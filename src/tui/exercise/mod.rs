@@ -6,10 +6,12 @@
 //! reach a goal. The functions here draw only a page's text and keys.
 
 pub(crate) mod blocks;
+mod figure;
 pub(crate) mod glossary;
 mod markdown;
 mod run_timelines;
 pub(crate) mod screen;
+mod step_text;
 mod task;
 
 pub use glossary::GlossaryOverlay;

@@ -4,43 +4,33 @@
 //! the question, the choices and the reply. On a short screen, it gives up its blank rows first and
 //! then the figure. Text that still does not fit can be scrolled.
 //!
-//! `LessonController` holds the current page, and `Lab` the simulated run that the figure shows. A
-//! lesson is `locked` while the learner may not inject faults. A *notice*, or toast, is a short
-//! message to the user at the bottom of the page.
+//! `LessonController` holds the current page, and `Lab` the simulated run that the figure shows.
+//! `step_text` lays out the text, and `figure` chooses and draws the figure.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::blocks::{OpenChoices, Sheet, Style};
-use super::task;
+use super::step_text::StepText;
+use super::{figure, task};
 use crate::lessons::Input;
 use crate::lessons::course::player::StepCount;
-use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::page_content::{Block, OptionState};
-use crate::tui::boards::{lesson_figures, taxonomy};
-use crate::tui::incident;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
+use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::{LessonController, command_for};
-use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::overview::{Controls, details};
 use crate::tui::page::{self, ending};
+use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
-use crate::tui::screen_context::{Context, key_hints, with_run_view};
-use crate::tui::views::view_inputs::{Drawn, Hit};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::key_row::KeyHint;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::scroll;
-use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
+use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::styled_row::Row;
-use crate::tui::widgets::theme::StyleRole;
-
-/// Preferred minimum height of the figure, in rows. If the figure would be shorter, the
-/// blank lines between the text's paragraphs are dropped.
-const FIGURE_ROWS_PREFERRED: u16 = 11;
 
 /// How well a lesson step's text and figure fitted on the screen.
 #[derive(Clone, Copy, Debug, Default)]
@@ -83,7 +73,7 @@ pub(in crate::tui) fn draw(
 /// above      the introduction
 /// figure     gets the rows that the text leaves
 /// beneath    the question, the choices and the reply, which can scroll
-/// notice     drawn over the last rows
+/// notice     a short message to the user, drawn over the last rows
 /// ```
 pub(in crate::tui) fn draw_step(
     context: &Context<'_>,
@@ -102,157 +92,48 @@ pub(in crate::tui) fn draw_step(
         return Fit { hidden_rows, ..Fit::default() };
     }
 
-    let figure_height_min = min_figure_height(context, lab, lesson, page_area.width);
+    let figure_height_min = figure::min_height(context, lab, lesson, page_area.width);
     let text = StepText::fit(context, lesson, page_area, body.height, figure_height_min);
-    let has_figure = figure_height_min > 0 && text.leaves(figure_height_min, body.height);
+    // Omit the figure if the text leaves no room for it.
+    let figure_height_min = figure_height_min.filter(|&rows| text.leaves(rows, body.height));
     let StepText { mut above, mut beneath, gap } = text;
     if gap > 0 && !above.is_empty() {
         above.push(Spans::new());
     }
 
-    let (_, mut free_area) = split_top(body, gap);
-    let mut figure = Rect::default();
-    if has_figure {
+    let (_, below_gap) = split_top(body, gap);
+    let fit = if let Some(figure_height_min) = figure_height_min {
         // The text above a figure does not scroll.
-        free_area = draw_rows(&above, free_area, canvas);
-        above.clear();
+        let free_area = draw_rows(&above, below_gap, canvas);
 
         // Give the figure all the rows that the text beneath it and the notice do not need.
         let figure_gap = if beneath.rows.is_empty() { 0 } else { gap };
         let bottom_margin = figure_gap.max(notice.len() as u16);
         let reserved = figure_gap + beneath.rows.len() as u16 + bottom_margin;
         let figure_height = free_area.height.saturating_sub(reserved).max(figure_height_min);
-        figure = Rect { height: figure_height.min(free_area.height), ..free_area };
-        draw_figure(context, lab, lesson, figure, canvas.buf, &mut drawn.hits);
+        let figure = Rect { height: figure_height.min(free_area.height), ..free_area };
+        figure::draw(context, lab, lesson, figure, canvas.buf, &mut drawn.hits);
 
         // Move the text up to the figure's last drawn row, but not while the run plays: the drawn
         // height changes then, and the text would jump with it.
         let used_height = if lab.running { figure.height } else { used_rows(figure, canvas) };
         let (_, below_figure) = split_top(free_area, used_height + figure_gap);
-        free_area = below_figure;
-    }
-    // Without a figure, both parts scroll as one text. With one, `above` is empty by now.
-    beneath.prepend(above);
-    let hidden_rows = draw_scrolled(context, lesson, &beneath, free_area, canvas, drawn);
+        let hidden_rows = draw_scrolled(context, lesson, &beneath, below_figure, canvas, drawn);
+        Fit { hidden_rows, figure }
+    } else {
+        // Without a figure, both parts scroll as one text.
+        beneath.prepend(above);
+        let hidden_rows = draw_scrolled(context, lesson, &beneath, below_gap, canvas, drawn);
+        Fit { hidden_rows, figure: Rect::default() }
+    };
 
     let (_, notice_area) = split_bottom(body, notice.len() as u16);
     clear_area(context.theme, notice_area, canvas.buf);
     page::draw_last_rows(&notice, body, canvas);
-    Fit { hidden_rows, figure }
+    fit
 }
 
-/// A step's text, laid out in two parts that have the figure between them.
-struct StepText {
-    above: Vec<Spans>,
-    beneath: Sheet,
-    /// The number of blank rows around each part: 1 or 0.
-    gap: u16,
-}
-
-impl StepText {
-    /// Lays out the text with blank rows if that leaves room for the figure, and otherwise without.
-    fn fit(
-        context: &Context<'_>,
-        lesson: &LessonController,
-        page_area: Rect,
-        body_height: u16,
-        figure_height_min: u16,
-    ) -> StepText {
-        let mut blocks = lesson.page.blocks.clone();
-        let is_short_page = page::gap(page_area) == 0;
-        if is_short_page {
-            // Drop the choices that were neither chosen nor right, to make room for the figure.
-            blocks.retain(|block| !matches!(block, Block::Choice { mark: OptionState::Other, .. }));
-        }
-
-        let style = Style {
-            theme: context.theme,
-            width: page::text_width(page_area),
-            is_spaced: true,
-            selected: lesson.selected,
-        };
-        let spaced = StepText::lay_out(lesson, &blocks, style);
-        // A spaced page needs a blank row above and below each part of the text. There are two
-        // parts if a figure divides the text, and otherwise one.
-        let needed = if figure_height_min > 0 {
-            figure_height_min.max(FIGURE_ROWS_PREFERRED) + 4
-        } else {
-            2
-        };
-        if spaced.leaves(needed, body_height) {
-            return spaced;
-        }
-        StepText::lay_out(lesson, &blocks, Style { is_spaced: false, ..style })
-    }
-
-    fn lay_out(lesson: &LessonController, blocks: &[Block], style: Style<'_>) -> StepText {
-        let SplitPage { above: blocks_above, beneath: blocks_beneath } =
-            split_around_figure(blocks, style.is_spaced);
-
-        let mut above = Vec::new();
-        let is_first_step = lesson.page.beat == 1;
-        if is_first_step
-            && style.is_spaced
-            && let Some(subtitle) = lesson.subtitle()
-        {
-            above = reflow(&[(StyleRole::Accent, subtitle.to_owned())], 0, style.width);
-        }
-        above.extend(style.lay_out(&blocks_above).rows);
-        StepText { above, beneath: style.lay_out(&blocks_beneath), gap: style.is_spaced.into() }
-    }
-
-    /// Returns whether the text leaves at least `rows` of `height` free.
-    fn leaves(&self, rows: u16, height: u16) -> bool {
-        self.above.len() + self.beneath.rows.len() + usize::from(rows) <= usize::from(height)
-    }
-}
-
-/// A page's blocks, on either side of its figure.
-struct SplitPage {
-    above: Vec<Block>,
-    beneath: Vec<Block>,
-}
-
-/// Splits a page into the blocks above its figure and those beneath it, which begin with the
-/// question or the task.
-///
-/// The paragraphs that lead up to a task go above. If `is_spaced`, so do the sentences that lead up
-/// to a question.
-fn split_around_figure(blocks: &[Block], is_spaced: bool) -> SplitPage {
-    let prompt_index = blocks
-        .iter()
-        .position(|block| matches!(block, Block::Question(_) | Block::Task { .. }))
-        .unwrap_or(blocks.len());
-    let mut above = blocks[..prompt_index].to_vec();
-    let mut beneath = blocks[prompt_index..].to_vec();
-
-    match beneath.first_mut() {
-        Some(Block::Question(text)) if is_spaced => {
-            // Split off the last sentence. The capital rules out an abbreviation such as "e.g.". Do
-            // not split after Markdown, in case that separates a pair of delimiters.
-            if let Some((intro, question)) = text.rsplit_once(". ")
-                && question.starts_with(char::is_uppercase)
-                && !intro.contains(['*', '`'])
-            {
-                above.push(Block::Text(format!("{intro}.")));
-                *text = question.to_string();
-            }
-        }
-        Some(Block::Task { text, done }) => {
-            // The last paragraph is the goal. Once the task is done, only the goal is shown.
-            if let Some((intro, goal)) = text.rsplit_once("\n\n") {
-                if !*done {
-                    above.push(Block::Text(intro.to_owned()));
-                }
-                *text = goal.to_string();
-            }
-        }
-        _ => {}
-    }
-    SplitPage { above, beneath }
-}
-
-/// Draws a sheet from the scroll position on. Its choices can be clicked if no row is hidden.
+/// Draws text from the scroll position on. Its choices can be clicked if no row is hidden.
 /// Returns the number of hidden rows.
 fn draw_scrolled(
     context: &Context<'_>,
@@ -300,65 +181,6 @@ fn draw_ending(
     scroll::draw(&rows, (lesson.scroll, &scroll_keys), text_area, canvas)
 }
 
-/// Returns the minimum height of the current step's figure, or 0 if it has none.
-fn min_figure_height(
-    context: &Context<'_>,
-    lab: &Lab,
-    lesson: &LessonController,
-    width: u16,
-) -> u16 {
-    match lesson.picture() {
-        Picture::Off => 0,
-        Picture::Taxonomy => taxonomy::overview_height(width),
-        Picture::Hierarchy => lesson_figures::HIERARCHY_HEIGHT,
-        Picture::Tolerance => lesson_figures::TOLERANCE_HEIGHT,
-        _ if incident::is_shown(lab) || lab.details => incident::ROWS_MIN,
-        _ => with_run_view(context, lab, |run, options| {
-            choose_overview::with_figure(lab, lesson, run, |figure| {
-                figure.min_height(options, width)
-            })
-        }),
-    }
-}
-
-/// Draws the reference diagram that the step names, or else a view of the run: the replay of a real
-/// outage, the detail panes if the learner has opened them, or the overview.
-fn draw_figure(
-    context: &Context<'_>,
-    lab: &Lab,
-    lesson: &LessonController,
-    area: Rect,
-    buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
-) {
-    match lesson.picture() {
-        Picture::Taxonomy => taxonomy::draw_overview(context.theme, area, buf),
-        Picture::Hierarchy => lesson_figures::draw_hierarchy(context.theme, area, buf),
-        Picture::Tolerance => {
-            let hidden_cells = lesson.tutor().cells_to_predict();
-            lesson_figures::draw_tolerance(context.theme, &hidden_cells, area, buf);
-        }
-        _ if incident::is_shown(lab) => draw_incident(context, lab, area, buf),
-        _ if lab.details => with_run_view(context, lab, |run, options| {
-            details::draw(&run, options, area, buf, hits);
-        }),
-        _ => with_run_view(context, lab, |run, options| {
-            choose_overview::with_figure(lab, lesson, run, |figure| {
-                figure.draw(options, area, buf, hits);
-            });
-        }),
-    }
-}
-
-fn draw_incident(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer) {
-    // The incident view adds its own margin, so widen the area by a column on each side. Clear
-    // its key hints, because the lesson page lists the keys.
-    let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
-    let controls =
-        Controls { keys: Vec::new(), said: None, ..key_hints::run_controls(context, lab) };
-    incident::draw(lab, &controls, context.theme, area, buf);
-}
-
 /// Draws the key hints at the bottom, with the bar of failure classes above them if the learner may
 /// inject faults. Returns the rest of the area.
 fn draw_keys(
@@ -374,7 +196,8 @@ fn draw_keys(
     let is_roomy = false;
     let footer_rows = footer.rows(Row::new(context.theme), area.width.into(), is_roomy);
     let above_footer = context.draw_keys(&footer_rows, area, buf, drawn);
-    if lesson.locked().is_some() {
+    let may_inject = lesson.locked().is_none();
+    if !may_inject {
         return above_footer;
     }
 

@@ -37,8 +37,9 @@ use crate::tui::{cast, overview, page};
 const GUTTER: usize = 8;
 /// The height from which blank rows set the text apart.
 const SPACED_FROM: u16 = 32;
-/// The rows that the first task has for its premise, and the most that its picture gets.
+/// The rows for the premise of the course's first task, which has a layout of its own.
 const PREMISE_ROWS: u16 = 3;
+/// The most rows for that task's animated picture.
 const FRAME_ROWS: u16 = 12;
 
 /// Returns whether the task can have this screen. Another view of the run, or a smaller terminal,
@@ -76,8 +77,7 @@ pub(super) fn draw(
     let mut canvas = Canvas { buf, theme: context.theme, area };
     // The course's first task shows an animation, as a lesson does, in place of the lab's overview.
     // Its text goes directly beneath that picture.
-    let has_animation = attempt.uses_frames();
-    if has_animation {
+    if attempt.uses_frames() {
         let picture = draw_frames(lesson, attempt, above_text, &mut canvas);
         canvas.area = area;
         draw_rows(&text, Rect { y: picture.bottom(), ..text_area }, &mut canvas);
@@ -248,15 +248,10 @@ pub(super) fn key_hints(
 
     for offer in &lesson.page.offers {
         let Some(command) = command_for(&offer.input) else { continue };
-        match (&offer.input, attempt.phase) {
-            // The footer lists these two among the keys that all screens share.
-            (Input::Back | Input::FreePlay, _) => {}
-            // Restarting gets no hint before the first fault or after a miss.
-            (Input::Restart, Phase::Choosing | Phase::Missed) => {}
-            (Input::Restart, Phase::Playing | Phase::Reached) | (Input::Skip, Phase::Missed) => {
-                optional.push(hint(command, offer.does));
-            }
-            _ => needed.push(hint(command, offer.does)),
+        match hint_priority(&offer.input, attempt.phase) {
+            Priority::Needed => needed.push(hint(command, offer.does)),
+            Priority::Optional => optional.push(hint(command, offer.does)),
+            Priority::Omitted => {}
         }
     }
 
@@ -278,4 +273,25 @@ pub(super) fn key_hints(
     needed.retain(|(key, _)| !key.is_empty());
     optional.retain(|(key, _)| !key.is_empty());
     StepHints { needed, optional }
+}
+
+/// Whether the footer shows a key hint always, only if it has room, or never.
+enum Priority {
+    Needed,
+    Optional,
+    Omitted,
+}
+
+fn hint_priority(input: &Input, phase: Phase) -> Priority {
+    match input {
+        // The footer lists these two among the keys that all screens share.
+        Input::Back | Input::FreePlay => Priority::Omitted,
+        Input::Restart => match phase {
+            Phase::Choosing | Phase::Missed => Priority::Omitted,
+            Phase::Playing | Phase::Reached => Priority::Optional,
+            Phase::Unfinished => Priority::Needed,
+        },
+        Input::Skip if phase == Phase::Missed => Priority::Optional,
+        _ => Priority::Needed,
+    }
 }

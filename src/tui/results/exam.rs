@@ -171,20 +171,62 @@ impl ExamResult {
         sections
     }
 
-    /// Shows the missed question with this index, or the score if there is none.
-    fn show(&mut self, index: Option<usize>) {
+    fn show_score(&mut self) {
         self.shown = None;
-        let Some(index) = index else { return };
-        let question_page = match self.missed.get(index).map(|missed| &missed.mistake) {
-            Some(Mistake::Case(number, diagnosis)) => {
+    }
+
+    /// Shows the missed question with this index, or the score if the index is past the last one.
+    fn show_question(&mut self, index: usize) {
+        let Some(missed) = self.missed.get(index) else {
+            self.show_score();
+            return;
+        };
+        let question_page = match &missed.mistake {
+            Mistake::Case(number, diagnosis) => {
                 QuestionPage::Case(MissedCase::new(*number, *diagnosis))
             }
-            Some(Mistake::Decision(step)) => {
+            Mistake::Decision(step) => {
                 QuestionPage::Decision(MissedDecision::new(self.exam.reopen(step)))
             }
-            None => return,
         };
         self.shown = Some(ShownQuestion { index, question_page });
+    }
+
+    /// Handles a command on the page of the missed question with this index. Moving past the first
+    /// or the last question returns to the score.
+    fn handle_on_question(&mut self, command: Command, index: usize) -> Option<Vec<Request>> {
+        match command {
+            Command::OPEN | Command::RIGHT => self.show_question(index + 1),
+            Command::LEFT | Command::StepBack => match index.checked_sub(1) {
+                Some(previous) => self.show_question(previous),
+                None => self.show_score(),
+            },
+            Command::BACK => self.show_score(),
+            _ => return None,
+        }
+        Some(Vec::new())
+    }
+
+    fn handle_on_score(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        match command {
+            Command::BACK | Command::StepBack => return Some(vec![Request::Close]),
+            // Once the course is complete, Enter leads on to practice, and only the right arrow
+            // opens the missed questions.
+            Command::OPEN if self.is_complete => {
+                return Some(vec![Request::Close, Request::PracticeList]);
+            }
+            Command::RIGHT if self.missed.is_empty() => {
+                return Some(say("You missed no question."));
+            }
+            Command::OPEN | Command::RIGHT => self.show_question(0),
+            Command::RestartStep => return Some(vec![Request::Close, Request::SitExam]),
+            Command::UP => self.scroll_by(-1, context),
+            Command::DOWN => self.scroll_by(1, context),
+            Command::PAGE_UP => self.scroll_by(-PAGE_ROWS, context),
+            Command::PAGE_DOWN => self.scroll_by(PAGE_ROWS, context),
+            _ => return None,
+        }
+        Some(Vec::new())
     }
 
     fn question_page(&self) -> Option<&QuestionPage> {
@@ -198,31 +240,10 @@ impl Screen for ExamResult {
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        let shown = self.shown.as_ref().map(|shown| shown.index);
-        // `shown` is the index of the missed question on screen, or `None` on the score page.
-        // Moving past either end of the missed questions returns to the score.
-        match (command, shown) {
-            (Command::OPEN | Command::RIGHT, Some(index)) => self.show(Some(index + 1)),
-            (Command::LEFT | Command::StepBack, Some(index)) => self.show(index.checked_sub(1)),
-            (Command::BACK, Some(_)) => self.show(None),
-            (Command::BACK | Command::StepBack, None) => return Some(vec![Request::Close]),
-            // Once the course is complete, Enter leads on to practice, and only the right arrow
-            // opens the missed questions.
-            (Command::OPEN, None) if self.is_complete => {
-                return Some(vec![Request::Close, Request::PracticeList]);
-            }
-            (Command::RIGHT, None) if self.missed.is_empty() => {
-                return Some(say("You missed no question."));
-            }
-            (Command::OPEN | Command::RIGHT, None) => self.show(Some(0)),
-            (Command::RestartStep, None) => return Some(vec![Request::Close, Request::SitExam]),
-            (Command::UP, None) => self.scroll_by(-1, context),
-            (Command::DOWN, None) => self.scroll_by(1, context),
-            (Command::PAGE_UP, None) => self.scroll_by(-PAGE_ROWS, context),
-            (Command::PAGE_DOWN, None) => self.scroll_by(PAGE_ROWS, context),
-            _ => return None,
+        match self.shown.as_ref().map(|shown| shown.index) {
+            Some(index) => self.handle_on_question(command, index),
+            None => self.handle_on_score(command, context),
         }
-        Some(Vec::new())
     }
 
     fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {

@@ -67,21 +67,21 @@ impl MissedCase {
     }
 
     fn ready(case: Case, diagnosis: Class) -> MissedCase {
-        // `answer` is the correct answer for the case's first fault, not the learner's.
-        let answer = &case.answers[0];
+        // The correct answer for the case's first fault.
+        let solution = &case.answers[0];
         let title = diagnosis.title();
         // The case was missed, so if the class is right, the node must have been wrong. `overlap`
         // is another class whose definition the fault also meets.
-        let mistake = if diagnosis == answer.class || Some(diagnosis) == answer.overlap {
+        let mistake = if diagnosis == solution.class || Some(diagnosis) == solution.overlap {
             format!("{} fits, but you named the wrong node.", english::capitalised(title))
-        } else if answer.accepted().contains(&diagnosis) {
+        } else if solution.accepted().contains(&diagnosis) {
             // This class fits the dashboard at first, but a probe may have ruled it out. The saved
             // answer has neither the node nor the probes, so the exact reason is unknown.
             format!("You said {title}, but for the wrong node, or when it no longer fitted.")
         } else {
             format!("You said {title}.")
         };
-        let truth = text::finding(case.situation.system, &case.situation.faults[0], answer);
+        let truth = text::finding(case.situation.system, &case.situation.faults[0], solution);
         MissedCase::Ready {
             dashboard: Box::new(Investigation::new(case).dashboard),
             mistake,
