@@ -3,8 +3,8 @@
 //! Each row starts with the run's label. `Columns` chooses the other columns, such as `LEADER` and
 //! `OUTCOME`.
 //!
-//! Some cells quote the run's *headline*, the status at the top of the lab's overview. It has a
-//! status `word` such as `NO LEADER`, a style (`ink`) and two sentences (`says`).
+//! Some cells quote the run's *headline*, the text at the top of the lab's overview: a status such
+//! as `NO LEADER`, followed by two sentences.
 
 use crate::english;
 use crate::incidents;
@@ -127,7 +127,8 @@ fn leader_cell(summary: &RunSummary<'_>) -> Cell {
         let failover = span(elected_at.since(fault.at));
         return (StyleRole::Leader, format!("{new_leader}, elected after {failover}"));
     }
-    match summary.rightful() {
+    let current_leader = summary.rightful();
+    match current_leader {
         Some(leader) => (StyleRole::Text, format!("still {}", leader.address)),
         None => (StyleRole::Failure, "no leader".to_owned()),
     }
@@ -136,30 +137,38 @@ fn leader_cell(summary: &RunSummary<'_>) -> Cell {
 /// Shows the worst thing that happened: a violation, another failure, or slow or failed requests.
 fn outcome_cell(summary: &RunSummary<'_>) -> Cell {
     let assessment = &summary.assessment;
-    let is_unsafe = matches!(assessment.state, State::Unsafe(_));
-    // `flow` is set for a service graph, and `broken` is a violation that clients can see.
-    let has_service_violation = assessment.flow.is_some() && summary.broken.is_some();
-    if is_unsafe || has_service_violation {
-        // Describe the violation with one sentence of the run's two-sentence headline, normally the
-        // first. If a Byzantine node equivocated, use the second: the first then only
-        // reports the conflicting values, which a protocol may tolerate.
-        let [first, second] = Headline::read(summary).says;
-        let sentence = if summary.equivocation().is_some() { second } else { first };
-        return (StyleRole::Failure, sentence);
+    if matches!(assessment.state, State::Unsafe(_)) {
+        return violation_cell(summary);
     }
-
-    // A service graph (`flow`) has no per-request latency bound to check. Report the effect on
-    // clients instead, which is the second sentence of the run's headline.
-    if summary.flow.is_some() {
-        let Headline { ink: style, says: [_, effect], .. } = Headline::read(summary);
-        return (style, effect);
+    let is_service_graph = summary.flow.is_some();
+    if is_service_graph {
+        return service_graph_cell(summary);
     }
-
     if let Some(failure) = assessment.failure().filter(|failure| failure.finding().is_some()) {
         let details = text::failure(assessment, failure, &assessment.current.requests).details;
         return (StyleRole::Failure, details.into_iter().next().unwrap_or_default());
     }
     responses_cell(summary)
+}
+
+/// Describes a violated guarantee with one sentence of the run's headline.
+fn violation_cell(summary: &RunSummary<'_>) -> Cell {
+    let [first, second] = Headline::read(summary).says;
+    // If a Byzantine node equivocated, the first sentence only reports the conflicting values,
+    // which a protocol may tolerate.
+    let sentence = if summary.equivocation().is_some() { second } else { first };
+    (StyleRole::Failure, sentence)
+}
+
+/// Shows a violation that the clients of a service graph can see, or else the effect on them. A
+/// service graph has no per-request latency bound to check.
+fn service_graph_cell(summary: &RunSummary<'_>) -> Cell {
+    let has_visible_violation = summary.broken.is_some();
+    if has_visible_violation {
+        return violation_cell(summary);
+    }
+    let Headline { ink: style, says: [_, effect_on_clients], .. } = Headline::read(summary);
+    (style, effect_on_clients)
 }
 
 /// Shows whether requests are overdue, have failed or were slow.

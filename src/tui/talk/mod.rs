@@ -1,5 +1,6 @@
 //! Presenting and rehearsing talks.
 
+mod caption;
 mod comparison_table;
 #[cfg(feature = "terminal")]
 pub(crate) mod notes_window_commands;

@@ -1,56 +1,34 @@
-//! Presents a talk: navigation between its steps (beats), and the text that the audience sees.
+//! Presents a talk: navigation between its steps (`beats`), the audience's votes and the key hints.
 //!
 //! A *stop* is a position at which the talk pauses: the title slide (`Phase::Opens`), the question
-//! at the start of a step (`Begins`) or the end of a step (`Stands`). A talk of slides has a
-//! `Deck`, which supplies its pictures. Any other talk shows the lab's overview, with a `Card` as
-//! its caption.
+//! at the start of a step (`Phase::Begins`) or the end of a step (`Phase::Stands`). `go_to` moves
+//! to a stop and sets up the `Lab` that shows it.
+//!
+//! A talk of slides has a `Deck`, which supplies its pictures. Any other talk shows the lab's
+//! overview with a caption. The `caption` module writes the text that the audience sees.
 //!
 //! The speaker can leave the script to try out questions from the audience. Moving through the talk
 //! discards such an experiment.
-//!
-//! Every talk follows the same rules: the first slide gives the topic and defines its terms, a
-//! question appears above a diagram without a headline, and the start of a new run is announced.
-//!
-//! `go_to` moves to a stop and sets up the `Lab` that shows it. `card` and `hints` then supply the
-//! caption and the key hints. Advancing a run to a step is implemented in `talks`.
 
 use std::collections::BTreeMap;
-
-use itertools::Itertools;
 
 use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
 #[doc(hidden)]
 pub use crate::compat::types::tui_talk_presenter::*;
 use crate::incidents::TRIP_US;
-use crate::incidents::builtin_summaries::Incident;
 use crate::lab::{FaultStatus, Origin, Session};
 use crate::lessons::course::format::Member;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ProcessState};
 use crate::talks::deck::{Deck, RenderedSlide};
-use crate::talks::format::Homework;
 use crate::talks::{Phase, Run, SavedTalk, Talk, TalkPosition, TalkStep, View, Votes};
 use crate::tui::cast::motion;
 use crate::tui::input::action::TalkAction;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overview::Picture;
-use crate::tui::overview::talk_slides::caption::{AnswerOption, Card};
-use crate::tui::overview::talk_slides::{Page, Row, vote_chart};
-use crate::tui::widgets::theme::StyleRole;
-
-/// Definitions of fault, error and failure for the title slide. These terms appear below each
-/// diagram of a talk.
-const CHAIN_DEFINITIONS: [(StyleRole, &str, &str); 3] = [
-    (StyleRole::Active, "FAULT", "the cause: a defect or event, such as a crash or a partition"),
-    (
-        StyleRole::Error,
-        "ERROR",
-        "the incorrect internal state that results, which may go unnoticed",
-    ),
-    (StyleRole::Failure, "FAILURE", "the effect on clients: a late response, a wrong one, or none"),
-];
+use crate::tui::overview::talk_slides::Row;
 
 /// The states of the run are kept for this many steps before and after the current one. That covers
 /// a talk file, but a script or a saved run can have thousands of steps.
@@ -81,7 +59,7 @@ pub struct Presenter {
     /// Cached state of the scripted run at the nearby positions that have been reached so far.
     session_cache: SmallMap<TalkPosition, Session>,
     /// Rows of the table that compares several runs in the talk's current step.
-    comparison_rows: Vec<Row>,
+    pub(super) comparison_rows: Vec<Row>,
     /// The alternative runs that a step shows beside its main run.
     variants: VariantRuns,
     /// The slides, if this is a talk of slides.
@@ -115,13 +93,25 @@ impl Presenter {
         }
     }
 
-    fn step(&self) -> &TalkStep {
+    pub(super) fn step(&self) -> &TalkStep {
         &self.talk.beats[self.stop.beat]
     }
 
     /// Returns the run that the current step shows.
-    fn run(&self) -> Option<&Run> {
+    pub(super) fn run(&self) -> Option<&Run> {
         self.talk.run(&self.step().run)
+    }
+
+    pub(super) fn is_at_title(&self) -> bool {
+        self.stop.phase == Phase::Opens
+    }
+
+    fn is_at_step_start(&self) -> bool {
+        self.stop.phase == Phase::Begins
+    }
+
+    pub(super) fn is_at_step_end(&self) -> bool {
+        self.stop.phase == Phase::Stands
     }
 
     /// Restores the saved position and votes.
@@ -142,8 +132,8 @@ impl Presenter {
         SavedTalk {
             talk: self.name.clone(),
             beat: self.step().name.clone(),
-            stands: self.stop.phase == Phase::Stands,
-            opens: self.stop.phase == Phase::Opens,
+            stands: self.is_at_step_end(),
+            opens: self.is_at_title(),
             votes: self.votes.clone(),
             ..SavedTalk::default()
         }
@@ -186,13 +176,13 @@ impl Presenter {
         self.opened_run = 0;
         self.played_us = None;
         // At a question on which both rounds of votes have been counted, start with their results.
-        let shows_votes =
-            stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in);
+        let shows_votes = self.is_at_step_start() && self.votes().is_some_and(Votes::are_both_in);
         self.mode = if shows_votes { TalkMode::Votes } else { TalkMode::Slide };
         self.update_comparison();
 
         let mut lab = Lab::new(session, self.talk.title.clone());
-        // A generated talk's what-if is an inline scenario, which does not know its incident.
+        // In a talk generated from an incident, an altered rerun is an inline scenario that does
+        // not name the incident. So ask the talk first, and the scenario second.
         let generated_from = self.talk.source_incident();
         if let Some(incident) = generated_from.or_else(|| self.run()?.scenario.incident()) {
             lab.show_as_incident(incident);
@@ -249,7 +239,7 @@ impl Presenter {
     /// Shows the slide's animation as it is after `played_us`. If the picture is an incident's map,
     /// the animation lasts longer, because it ends with the round trip of one request.
     pub(crate) fn play_slide(&mut self, played_us: u64) {
-        if self.stop.phase != Phase::Stands {
+        if !self.is_at_step_end() {
             return;
         }
         let Some(slide) = &self.slide else { return };
@@ -267,7 +257,7 @@ impl Presenter {
     /// question.
     pub(crate) fn answer_count(&self) -> usize {
         match &self.step().asks {
-            Some(question) if self.stop.phase != Phase::Opens => question.answers.len(),
+            Some(question) if !self.is_at_title() => question.answers.len(),
             _ => 0,
         }
     }
@@ -324,125 +314,6 @@ impl Presenter {
         self.played_us.is_some()
     }
 
-    /// Returns the caption for the talk's current position, or `None` while the speaker has taken
-    /// the run off the script.
-    pub fn card(&self, lab: &Lab) -> Option<Card> {
-        if !self.is_on_script(lab) {
-            return None;
-        }
-        if self.stop.phase == Phase::Opens {
-            return Some(self.title_card());
-        }
-        let is_finished = self.stop.phase == Phase::Stands && !is_playing_to_stop(lab);
-        Some(self.step_card(is_finished))
-    }
-
-    /// Builds the title slide. A deck's title slide defines no terms.
-    fn title_card(&self) -> Card {
-        let mut rows = Vec::new();
-        if !self.has_slides() {
-            let terms = self
-                .talk
-                .words
-                .iter()
-                .map(|(term, meaning)| (StyleRole::Title, term.as_str(), meaning.as_str()));
-            for (style, term, meaning) in terms.chain(CHAIN_DEFINITIONS) {
-                rows.push(vec![(style, term.to_owned()), (StyleRole::Text, meaning.to_owned())]);
-            }
-        }
-        let page = Page::Title(self.talk.title.clone(), rows);
-        Card { says: self.talk.goal.clone(), page: Some(page), ..Card::default() }
-    }
-
-    /// Builds the caption of the current step. `is_finished` is set once the run has played to the
-    /// end of the step. The first case that applies wins: the vote results, the question or interim
-    /// caption, the final caption, or the final caption with a comparison table.
-    fn step_card(&self, is_finished: bool) -> Card {
-        let step = self.step();
-        let answers = self.answer_options(is_finished);
-        if self.mode == TalkMode::Votes
-            && let Some(question) = &step.asks
-            && let Some(votes) = self.votes()
-        {
-            let page = Some(Page::Votes(votes.clone()));
-            return Card { run: String::new(), says: question.question.clone(), answers, page };
-        }
-
-        if !is_finished {
-            // Until the answer is revealed, show the slide that asks the question (`Page::Asks`).
-            // It omits the run's status headline, which would give the answer away.
-            let (text, page) = match &step.asks {
-                Some(question) => (&question.question, Some(Page::Asks)),
-                None => (&step.meanwhile, None),
-            };
-            return Card { run: self.run_title(), says: text.clone(), answers, page };
-        }
-
-        if step.compares.is_empty() {
-            return Card { run: self.run_title(), says: step.says.clone(), answers, page: None };
-        }
-        let page = Some(Page::Table(self.comparison_rows.clone(), self.table_footnote()));
-        Card { run: String::new(), says: step.says.clone(), answers, page }
-    }
-
-    /// Lists the answers to the current question. Which one is right appears once `is_revealed`.
-    fn answer_options(&self, is_revealed: bool) -> Vec<AnswerOption> {
-        let Some(question) = &self.step().asks else { return Vec::new() };
-        let votes = if is_revealed || self.mode == TalkMode::Votes { self.votes() } else { None };
-        let options = question.answers.iter().enumerate().map(|(index, answer)| AnswerOption {
-            text: answer.text().to_owned(),
-            hands: votes.map(|votes| vote_chart::inline_bar(votes, index)).unwrap_or_default(),
-            right: is_revealed.then_some(answer.is_right()),
-            behind: if is_revealed { answer.why().to_owned() } else { String::new() },
-        });
-        options.collect()
-    }
-
-    /// Returns the text below a comparison table: an incident's sources or, on the last slide, the
-    /// homework.
-    fn table_footnote(&self) -> String {
-        if let Some(incident) = self.run().and_then(|run| Incident::of(run.scenario())) {
-            let authors = incident.sources.iter().map(|source| &source.by).join(", ");
-            return format!("Sources: {authors}. Undocumented details are inferred.");
-        }
-        let is_last_stop = self.talk.after(self.stop).is_none();
-        match &self.talk.homework {
-            Some(Homework { task, scenario, .. }) if is_last_stop => {
-                format!("Homework: {task} Start with `faultlab lab {scenario}`.")
-            }
-            _ => String::new(),
-        }
-    }
-
-    /// Returns the title of the current run, with a note if the previous stop showed another.
-    fn run_title(&self) -> String {
-        let title = self.run().map_or("", |run| &run.title);
-        match self.run_change_note() {
-            None => title.to_owned(),
-            Some(note) if title.is_empty() => note.to_owned(),
-            Some(note) => format!("{note}. {title}"),
-        }
-    }
-
-    /// Returns a note for the audience if the previous stop showed a different run.
-    fn run_change_note(&self) -> Option<&'static str> {
-        // The incident view already says whether it shows the real events or an altered rerun.
-        let is_incident = self.talk.source_incident().is_some()
-            || self.run().is_some_and(|run| run.scenario.incident().is_some());
-        if is_incident {
-            return None;
-        }
-
-        let steps = &self.talk.beats;
-        let run_name = &self.step().run;
-        let previous = self.talk.before(self.stop)?;
-        if previous == TalkPosition::OPENS || steps[previous.beat].run == *run_name {
-            return None;
-        }
-        let is_new = steps[..self.stop.beat].iter().all(|step| step.run != *run_name);
-        Some(if is_new { "A new run, from the start" } else { "Back to an earlier run" })
-    }
-
     /// Lists the talk's key hints for the default keymap, as (key, label) pairs.
     pub fn keys(&self, lab: &Lab) -> Vec<(String, String)> {
         self.hints(lab, &Keymap::default())
@@ -451,11 +322,11 @@ impl Presenter {
     /// Lists the talk's key hints for `keymap`, as (key, label) pairs.
     pub(crate) fn hints(&self, lab: &Lab, keymap: &Keymap) -> Vec<(String, String)> {
         let mut actions = vec![(TalkAction::Next, "next")];
-        if self.stop.phase == Phase::Stands {
+        if self.is_at_step_end() {
             actions.push((TalkAction::Replay, "replay"));
         }
         actions.push((TalkAction::Blank, "blank"));
-        if self.stop.phase == Phase::Begins && self.has_put(lab) {
+        if self.is_at_step_start() && self.is_on_script(lab) {
             actions.push((TalkAction::Vote, "count votes"));
         }
         if self.votes().is_some() {
@@ -476,7 +347,8 @@ impl Presenter {
     }
 }
 
-fn is_playing_to_stop(lab: &Lab) -> bool {
+/// Returns whether the run is still playing towards the current stop.
+pub(super) fn is_playing_to_stop(lab: &Lab) -> bool {
     lab.talk_bounds().is_some_and(|bounds| bounds.until.is_some())
 }
 
@@ -486,8 +358,8 @@ fn is_at_same_point(a: &Session, b: &Session) -> bool {
         && a.commands().len() == b.commands().len()
 }
 
-/// Chooses the target for faults that the speaker injects, if there is no leader to take them. It
-/// is the target of the latest unhealed fault that a user injected, unless that node is down.
+/// Chooses the node that the speaker's next fault hits in a run without a leader: the target of the
+/// latest unhealed fault that a user injected, unless that node is down.
 fn default_target(lab: &Lab) -> Option<Address> {
     if lab.leader().is_some() {
         return None;

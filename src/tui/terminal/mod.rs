@@ -208,8 +208,7 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
             _ = notes_polls.tick(), if state.is_presenting() => {
                 needs_redraw = run_on_worker(state, &mut console, navigate_talk::run_notes_command);
             }
-            // `options.own` has the paths of the user's own lessons.
-            _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
+            _ = lesson_polls.tick(), if has_user_lessons(state) => {
                 needs_redraw = controllers::load_user_lessons::read(state);
             }
         }
@@ -238,6 +237,11 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
             console.draw(state)?;
         }
     }
+}
+
+fn has_user_lessons(state: &State) -> bool {
+    let lesson_paths = &state.options.own;
+    !lesson_paths.is_empty()
 }
 
 /// Handles all the input that has arrived. Returns whether a redraw is needed.

@@ -1,23 +1,16 @@
 //! The keymap, which binds keys to commands.
 //!
-//! A key has one meaning in each `Scope`, so `p` can pause a run and also ping a node on call.
+//! A `Scope` is a set of screens that share their keys. A key has one meaning in each scope, so `p`
+//! can pause a run in the lab, the main screen, and also ping a node in the on-call game.
 //!
-//! A user's keymap file overrides the default keys. If it binds a key that is already in use, one
-//! of three things happens, so that files written for earlier releases keep working:
+//! A user's keymap file overrides the default keys. `parse_file` parses its text, and `conflicts`
+//! decides who gets a key that is already in use. `key_names` parses and formats keys. Performing
+//! commands and reading the file from disk happen elsewhere.
 //!
-//! - If the key is the default of a command that is newer than the first release, the user's
-//!   binding wins. See `is_displaced`.
-//! - If the user binds a lab action to a key that another screen has for its own command, that
-//!   screen keeps its key, and the user's binding applies elsewhere. See `yields_to`.
-//! - Otherwise the user's binding is rejected with an error.
-//!
-//! `key_names` parses and formats keys, and `parse_file` parses keymap text. Performing actions and
-//! reading the file from disk happen elsewhere.
-//!
-//! A `Scope` is a set of screens that share their keys. The *lab* is the main screen, which shows a
-//! run. An `Action` is one of the public commands, and `Command` adds the private ones.
+//! The public methods take an `Action`. A `Command` is either an `Action` or a private command.
 
 mod attachment;
+mod conflicts;
 mod hints;
 mod key_names;
 mod parse_file;
@@ -29,7 +22,7 @@ use attachment::Attachment;
 pub(crate) use hints::Hints;
 pub use key_names::parse;
 use key_names::{display_name, normalize};
-use parse_file::{BindingOverride, File};
+use parse_file::File;
 
 use super::command::{Command, Scope};
 use super::{Code, Key, Modifiers};
@@ -38,9 +31,12 @@ use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
-/// Each frame records its clickable areas in `Drawn::rows`, with a number for each. A list row has
-/// its index. A key hint has this offset plus the index of its binding, so the two cannot collide.
-const FIRST_KEY: usize = 1 << 24;
+/// The click ID of the first binding.
+///
+/// Each frame records its clickable areas in `Drawn::rows`, with an ID for each. The ID of a list
+/// row is its index. The ID of a key hint is this offset plus the index of its binding, so the two
+/// cannot collide.
+const FIRST_CLICK_ID: usize = 1 << 24;
 
 static DEFAULTS: LazyLock<Vec<Binding>> = LazyLock::new(|| {
     let mut bindings = Vec::new();
@@ -51,28 +47,6 @@ static DEFAULTS: LazyLock<Vec<Binding>> = LazyLock::new(|| {
     }
     bindings
 });
-
-/// Actions whose default keys were added after the first release.
-const NEWER_BINDINGS: [Action; 11] = [
-    Action::ServiceLevels,
-    Action::Details,
-    Action::Follow,
-    Action::Again,
-    Action::Home,
-    Action::Remedy,
-    Action::Compare,
-    Action::Observe,
-    Action::Picture,
-    Action::Remedies,
-    Action::Taxonomy,
-];
-
-/// Returns whether a command got its default key after the first release, so that a user's keymap
-/// may bind that key to something else.
-fn is_newer(command: Command) -> bool {
-    let Command::Action(action) = command else { return true };
-    matches!(action, Action::Talk(_)) || NEWER_BINDINGS.contains(&action)
-}
 
 /// A set of key bindings.
 #[derive(Clone, Debug)]
@@ -93,15 +67,6 @@ struct Binding {
     key: Key,
     command: Command,
     scope: Scope,
-}
-
-/// A key in a keymap file that another command already has.
-struct Conflict {
-    /// The index of the file's entry, and of the key within it.
-    change_index: usize,
-    key_index: usize,
-    /// The command that has the key.
-    owner: Command,
 }
 
 /// An error in a keymap file, with its position.
@@ -156,92 +121,8 @@ impl Keymap {
         let mut errors = Vec::new();
         let mut changes = file.changes(&mut errors);
         self.reject_conflicts(&mut changes, &file, &mut errors);
-
-        // The file's keys replace all the old keys of each command that it names.
-        let new_bindings: Vec<Binding> =
-            changes.iter().flat_map(BindingOverride::bindings).collect();
-        self.bindings.retain(|binding| {
-            is_unchanged(binding.command, &changes) && !is_displaced(*binding, &new_bindings)
-        });
-        self.bindings.extend(new_bindings);
-        self.yield_to_screens();
+        self.apply_changes(&changes);
         errors
-    }
-
-    /// Removes each key from `changes` that another command has, and reports it.
-    fn reject_conflicts(
-        &self,
-        changes: &mut Vec<BindingOverride>,
-        file: &File<'_>,
-        errors: &mut Vec<KeysError>,
-    ) {
-        // If an action loses all its new keys, it keeps its old ones. Those may conflict too, so
-        // search again after each removal.
-        while let Some(Conflict { change_index, key_index, owner }) = self.find_conflict(changes) {
-            let change = &mut changes[change_index];
-            let rejected = change.keys.remove(key_index);
-            let message = format!(
-                "the key `{}` is bound to `{}` and to `{}`",
-                display_name(rejected.key),
-                owner.definition().id,
-                change.command.definition().id,
-            );
-            errors.push(file.error_at(rejected.offset, message, "one action per key"));
-            if change.keys.is_empty() {
-                changes.remove(change_index);
-            }
-        }
-    }
-
-    /// Finds a key that would be bound to two actions if `changes` were applied.
-    fn find_conflict(&self, changes: &[BindingOverride]) -> Option<Conflict> {
-        // A newer default is no conflict. It is displaced later, if the user's key is accepted.
-        let mut taken = self.bindings.clone();
-        taken
-            .retain(|binding| is_unchanged(binding.command, changes) && !is_newer(binding.command));
-
-        for (change_index, change) in changes.iter().enumerate() {
-            for (key_index, listed) in change.keys.iter().enumerate() {
-                for binding in Binding::in_all_scopes(listed.key, change.command) {
-                    if let Some(other) = taken.iter().find(|other| other.conflicts_with(binding)) {
-                        return Some(Conflict { change_index, key_index, owner: other.command });
-                    }
-                    taken.push(binding);
-                }
-            }
-        }
-        None
-    }
-
-    /// Removes each binding that yields to a screen's own key. An action that is left without a key
-    /// on that screen gets its default back.
-    fn yield_to_screens(&mut self) {
-        let mut removed = Vec::new();
-        let all = std::mem::take(&mut self.bindings);
-        for binding in &all {
-            if all.iter().any(|other| binding.yields_to(*other)) {
-                removed.push(*binding);
-            } else {
-                self.bindings.push(*binding);
-            }
-        }
-        for binding in removed {
-            self.restore_defaults_if_unbound(binding.command, binding.scope);
-        }
-    }
-
-    /// If a command has no key in `scope`, gives it those of its default keys that are free.
-    fn restore_defaults_if_unbound(&mut self, command: Command, scope: Scope) {
-        let is_for_command =
-            |binding: &Binding| binding.command == command && binding.scope == scope;
-        if self.bindings.iter().any(is_for_command) {
-            return;
-        }
-        for default in DEFAULTS.iter().copied().filter(is_for_command) {
-            if !self.bindings.iter().any(|taken| taken.conflicts_with(default)) {
-                self.bindings.push(default);
-            }
-        }
     }
 
     /// Returns the action that a key has in the lab.
@@ -306,8 +187,8 @@ impl Keymap {
         self.bindings.iter().filter(move |binding| binding.key == key)
     }
 
-    /// Returns the key that the user pressed, for two keys that some terminals report as a
-    /// combination. A combination that is bound is left as it is.
+    /// Turns Ctrl-h into Backspace, and Ctrl-Alt with a character into that character, because
+    /// some terminals report those keys this way. A combination that is bound is left as it is.
     pub(crate) fn undo_terminal_quirks(&self, key: Key) -> Key {
         if self.is_bound(key) {
             return key;
@@ -345,15 +226,15 @@ impl Keymap {
         self.hints(Scope::Lab)
     }
 
-    /// Returns the number under which `Drawn::rows` lists the key with this name.
+    /// Returns the click ID of the key with this name. See `FIRST_CLICK_ID`.
     pub(crate) fn number_of(&self, name: &str) -> Option<usize> {
         let key = parse(name)?;
-        Some(FIRST_KEY + self.bindings.iter().position(|binding| binding.key == key)?)
+        Some(FIRST_CLICK_ID + self.bindings.iter().position(|binding| binding.key == key)?)
     }
 
-    /// Returns the key that `Drawn::rows` lists under this number.
-    pub(crate) fn key_of(&self, number: usize) -> Option<Key> {
-        self.bindings.get(number.checked_sub(FIRST_KEY)?).map(|binding| binding.key)
+    /// Returns the key that has this click ID.
+    pub(crate) fn key_of(&self, click_id: usize) -> Option<Key> {
+        self.bindings.get(click_id.checked_sub(FIRST_CLICK_ID)?).map(|binding| binding.key)
     }
 
     fn display(&self, key: Key) -> String {
@@ -381,91 +262,11 @@ impl Keymap {
     }
 }
 
-impl BindingOverride {
-    fn bindings(&self) -> impl Iterator<Item = Binding> {
-        self.keys.iter().flat_map(|listed| Binding::in_all_scopes(listed.key, self.command))
-    }
-}
-
 impl Binding {
     /// Binds a key to a command in each scope where the command applies.
     fn in_all_scopes(key: Key, command: Command) -> impl Iterator<Item = Binding> {
         command.definition().scopes.iter().map(move |&scope| Binding { key, command, scope })
     }
-
-    fn is_default(self) -> bool {
-        DEFAULTS.contains(&self)
-    }
-
-    /// Returns whether two bindings use the same key in the same scope.
-    fn shares_key_with(self, other: Binding) -> bool {
-        self.key == other.key && self.scope == other.scope
-    }
-
-    /// Returns whether two bindings share a key, and no rule says which of them gets it.
-    fn conflicts_with(self, other: Binding) -> bool {
-        if !self.shares_key_with(other) {
-            return false;
-        }
-        // The defaults may share a key on purpose, as `l` does for the logs and for moving right,
-        // and a user may copy them.
-        let is_intended = self != other && self.is_default() && other.is_default();
-        !is_intended && !self.yields_to(other) && !other.yields_to(self)
-    }
-
-    /// Returns whether this is a user's key for one of the lab's actions, and must leave the key to
-    /// `other`, which is a screen's own default.
-    ///
-    /// Those screens once had fixed keys, so a keymap of that time did not mean to displace them.
-    fn yields_to(self, other: Binding) -> bool {
-        // This is called for every pair of bindings, and the checks below search the commands.
-        if !self.shares_key_with(other) {
-            return false;
-        }
-        let screen_has_priority = match other.scope {
-            // These screens show a run, so the user's lab keys always apply on them.
-            Scope::Lab | Scope::Manual | Scope::Talk => false,
-            // A lesson of any format sees a key first.
-            Scope::Exercise | Scope::Course => true,
-            // Other screens keep their key, unless the user's command is global, such as Quit.
-            _ => !self.command.applies_everywhere(),
-        };
-        screen_has_priority && self.is_users_lab_key() && other.is_screens_own_default()
-    }
-
-    fn is_users_lab_key(self) -> bool {
-        matches!(self.command, Command::Action(_)) && !self.is_default()
-    }
-
-    /// Returns whether this is the default key of a command that belongs to particular screens,
-    /// such as Ping, and not of a lab action or a common command.
-    fn is_screens_own_default(self) -> bool {
-        let is_shared = matches!(self.command, Command::Action(_)) || self.command.is_contextual();
-        !is_shared && self.is_default()
-    }
-}
-
-/// Returns whether an existing binding must give up its key to one of a user's `new_bindings`.
-///
-/// Some defaults were added after users wrote their keymaps. If the user's file binds the same key
-/// as one of these, the default is dropped on the screens where both apply.
-fn is_displaced(existing: Binding, new_bindings: &[Binding]) -> bool {
-    if !is_newer(existing.command) {
-        return false;
-    }
-    new_bindings.iter().any(|new| {
-        // The lab's keys work in a task too, so the key that skips the task must not hide one.
-        let would_hide_lab_key = existing.command == Command::SkipTask
-            && new.scope == Scope::Lab
-            && new.key == existing.key
-            && !new.is_default();
-        new.conflicts_with(existing) || would_hide_lab_key
-    })
-}
-
-/// Returns whether a command's bindings are unaffected by `changes`.
-fn is_unchanged(command: Command, changes: &[BindingOverride]) -> bool {
-    changes.iter().all(|change| change.command != command)
 }
 
 #[cfg(test)]
