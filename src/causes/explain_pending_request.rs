@@ -10,7 +10,8 @@ use super::chain::{Chain, Confirmed, Named};
 use super::conditions::Focus;
 use super::conditions::condition_kind::ExplainedFailures;
 use super::conditions::exposure::HarmedRequest;
-use super::conditions::select_relevant::{self, Failure};
+use super::conditions::failure::{Failure, FailureKind};
+use super::conditions::select_relevant;
 use super::render::brief::{Brief, BriefWriter};
 use super::render::conditions::Narrator;
 use super::trace::backward_slice::{Slice, Strength};
@@ -127,13 +128,13 @@ fn add_errors_and_summarise(
     // Describe the wait as a single liveness failure. Its causes are not known, and no logged
     // condition is the wait itself.
     let failure = Failure {
+        kind: FailureKind::Violation,
         class: ExplainedFailures::Liveness,
         lead_up: request.period,
         period: request.period,
         harmed: &[],
         is_partial: false,
         outcomes: &[],
-        is_single_violation: true,
         causes: None,
         primitives: Vec::new(),
         focus: &focus,

@@ -17,7 +17,8 @@ use crate::causes::conditions::condition_kind::ExplainedFailures;
 use crate::causes::conditions::condition_log::ConditionLog;
 use crate::causes::conditions::ending::Ending;
 use crate::causes::conditions::exposure::HarmedRequest;
-use crate::causes::conditions::select_relevant::{self, BlamedFaults, Failure};
+use crate::causes::conditions::failure::{BlamedFaults, Failure, FailureKind};
+use crate::causes::conditions::select_relevant;
 use crate::causes::conditions::step::Step;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::episodes::{self, Episode};
@@ -113,7 +114,7 @@ impl CauseAnalysis {
         original: &OriginalRun,
         without_later_faults: &HarmLog,
     ) -> bool {
-        let Some(mut harm) = Harm::of(failure) else { return false };
+        let Some(harm) = Harm::of(failure) else { return false };
         if !harm.is_per_request() || failure.same(&self.finding) {
             return false;
         }
@@ -123,24 +124,25 @@ impl CauseAnalysis {
             original.onsets.values().any(|onset| since < onset.at && onset.at <= failure.at)
         };
 
-        // The baseline rerun stops at `window.until`. It therefore cannot show whether a later
-        // failure of another kind depends on the blamed faults.
+        // The baseline rerun stops at `window.until`, so it says nothing about a later failure of
+        // another kind. Blame that on a fault that began after the analysed harm, if there is one.
         if failure.at > window.until && Some(harm) != Harm::of(&self.finding) {
             return baseline.is_some() && has_new_fault_since(window.last_harm);
         }
 
         // If the analysis compares only unanswered requests, leave out rejections here too.
-        if harm == Harm::Failed && window.harm == Some(Harm::Unanswered) {
-            harm = Harm::Unanswered;
-        }
+        let ignores_rejections = harm == Harm::Failed && window.harm == Some(Harm::Unanswered);
+        let compared_harm = if ignores_rejections { Harm::Unanswered } else { harm };
         // The failure recurs in a rerun that has at least half as much harm at about the same time.
         let period = Period { start: failure.at.saturating_sub(GRACE), end: failure.at + GRACE };
-        let original_amount = original.measurements.harm.amount(harm, period).max(1);
-        let recurs_in = |rerun: &HarmLog| rerun.amount(harm, period) * 2 >= original_amount;
-        if baseline.is_some_and(|baseline| recurs_in(&baseline.measurements.harm)) {
-            return true;
-        }
-        has_new_fault_since(window.cutoff) && !recurs_in(without_later_faults)
+        let original_amount = original.measurements.harm.amount(compared_harm, period).max(1);
+        let recurs_in =
+            |rerun: &HarmLog| rerun.amount(compared_harm, period) * 2 >= original_amount;
+
+        let recurs_without_blamed_faults =
+            baseline.is_some_and(|baseline| recurs_in(&baseline.measurements.harm));
+        recurs_without_blamed_faults
+            || (has_new_fault_since(window.cutoff) && !recurs_in(without_later_faults))
     }
 
     /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
@@ -271,13 +273,13 @@ impl CauseAnalysis {
 
         let lead_up = self.lead_up(original, &faults);
         let failure = Failure {
+            kind: if is_decision { FailureKind::Violation } else { failure_kind(harm, &harmed) },
             class: if is_decision { ExplainedFailures::Both } else { failure_class(harm) },
             lead_up,
             period: self.outage_period(original).unwrap_or(lead_up),
             harmed: &harmed,
             is_partial: harm == Some(Harm::Partial),
             outcomes: &outcomes,
-            is_single_violation: is_decision || harm.is_none_or(|harm| !harm.is_outage()),
             causes: knows_causes.then_some(BlamedFaults { faults: &faults, targets: &targets }),
             primitives: primitives.map(|(fault, primitive)| (*fault, &**primitive)).collect(),
             focus: &self.focus,
@@ -335,6 +337,16 @@ impl CauseAnalysis {
     fn baseline_conditions(&self) -> Option<&ConditionLog> {
         let baseline = self.results.get(&RerunPurpose::Baseline)?;
         Some(&baseline.measurements.detector.as_ref()?.log)
+    }
+}
+
+fn failure_kind(harm: Option<Harm>, harmed: &[HarmedRequest]) -> FailureKind {
+    if !harm.is_some_and(Harm::is_outage) {
+        FailureKind::Violation
+    } else if harmed.is_empty() {
+        FailureKind::Stall
+    } else {
+        FailureKind::Outage
     }
 }
 

@@ -20,10 +20,10 @@
 use std::collections::BTreeSet;
 
 use super::ServiceOf;
-use super::cluster_state::Impairment;
 use super::condition_kind::{Bottleneck, ConditionKind, ExplainedFailures};
 use super::condition_log::Fact;
 use super::fault_links::troubled_nodes;
+use super::impairment::Impairment;
 use super::step::{Share, Step};
 use crate::sim::{Address, Awaited, CallFailure, DecisionKind};
 

@@ -1,21 +1,19 @@
 //! Chooses the few steps of an explanation from all that are relevant. Each step is one sentence
 //! about an abnormal condition.
 //!
-//! The steps should form a path from the faults to the failure. So the *essential* ones come first:
-//! a step for each fault, the one that delayed the failed or slow requests, and the numbers of an
-//! overload. Importance only decides what fills the remaining room.
+//! The steps should form a path from the faults to the failure. `choose` works in three stages:
 //!
-//! A step is *on the path* if it helped to bring about the failure. `choose` works in three stages:
-//!
-//! 1. `mark_essential` marks the essential steps, and those that a reader needs to understand them.
-//! 2. `shortlist` keeps the best few steps of each kind, and sorts them by penalty.
+//! 1. `mark_essential` marks the steps without which that path would be broken: a step for each
+//!    fault, the one that delayed the failed or slow requests, and the numbers of an overload.
+//! 2. `shortlist` keeps the best few steps of each kind. It sorts them, so that essential and
+//!    important steps come first.
 //! 3. Each of those is added in turn, if there is room and it does not restate a chosen step.
 
 use super::ServiceOf;
 use super::causal_order::{is_premise, spreads_to};
-use super::cluster_state::Impairment;
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
+use super::impairment::Impairment;
 use super::step::Step;
 use crate::sim::collections::SmallMap;
 use crate::sim::{CallFailure, DecisionKind, FaultId};
@@ -38,8 +36,8 @@ pub(super) fn choose<'a>(
     service_of: ServiceOf<'_>,
 ) -> Vec<Step<'a>> {
     // Rank the outcomes between the key steps and the supporting ones, because an outcome says more
-    // than, for example, a dropped message. More important variants compare as smaller.
-    let key_count = ranked.partition_point(|step| step.importance <= Importance::Key);
+    // than, for example, a dropped message.
+    let key_count = ranked.partition_point(|step| step.importance.is_deciding_or_key());
     let (key_steps, supporting_steps) = ranked.split_at_mut(key_count);
     let mut all: Vec<_> =
         key_steps.iter_mut().chain(&mut outcomes).chain(supporting_steps).collect();
@@ -124,35 +122,37 @@ fn is_needed_by(cause: &Step<'_>, effect: &Step<'_>, service_of: ServiceOf<'_>) 
 /// A step that is added to the explanation if there is room.
 struct Candidate<'a> {
     step: Step<'a>,
-    /// Candidates with a lower penalty are added first. The scale is 0 for an essential step, a key
-    /// step or a full queue, 1 for a supporting step, and 3 for a minor one. Each repeat of a kind
-    /// adds 1, except to essential and minor steps.
-    penalty: usize,
+    /// The number of earlier candidates of the same kind.
+    repeats: usize,
 }
 
-impl<'a> Candidate<'a> {
-    /// `repeats` is the number of earlier candidates of the same kind. They add to the penalty, so
-    /// that the explanation covers different kinds first.
-    fn new(step: Step<'a>, repeats: usize) -> Candidate<'a> {
-        let penalty = match step.importance {
-            _ if step.is_essential => 0,
-            _ if is_full_queue(&step) => repeats,
-            Importance::Deciding | Importance::Key => repeats,
-            Importance::Supporting => 1 + repeats,
+impl Candidate<'_> {
+    /// Candidates with a lower penalty are added first. Repeats add to it, so that the explanation
+    /// covers different kinds first.
+    fn penalty(&self) -> usize {
+        if self.step.is_essential {
+            return 0;
+        }
+        // A full queue is treated like a key step, whatever its importance.
+        if is_full_queue(&self.step) {
+            return self.repeats;
+        }
+        match self.step.importance {
+            Importance::Deciding | Importance::Key => self.repeats,
+            Importance::Supporting => 1 + self.repeats,
             Importance::Minor => 3,
-        };
-        Candidate { step, penalty }
+        }
     }
 
     /// The step is added only if the explanation has fewer steps than this, so less important steps
     /// appear only in short explanations.
     fn length_limit(&self) -> usize {
-        let is_first_full_queue = self.penalty == 0 && is_full_queue(&self.step);
+        let is_first_full_queue = self.repeats == 0 && is_full_queue(&self.step);
         if self.step.is_essential || is_first_full_queue {
             return STEPS_MAX;
         }
         // The first supporting step of a kind has penalty 1.
-        let is_repeat = self.penalty > 1;
+        let is_repeat = self.penalty() > 1;
         match self.step.importance {
             Importance::Deciding | Importance::Key => STEPS_MAX,
             Importance::Supporting if is_repeat => 3,
@@ -184,15 +184,15 @@ fn shortlist(mut ranked: Vec<Step<'_>>) -> Vec<Candidate<'_>> {
         // Other nodes' decisions of the same kind would repeat the sentence.
         let count_max = if step.is_decision() { 1 } else { STEPS_PER_KIND_MAX };
         // A step about one of the failure's own requests matters however small it is.
-        let is_dwarfed =
-            step.weight * DOMINANCE_FACTOR < tally.first_weight && !kind.is_about_one_request();
+        let is_dwarfed = step.weight * DOMINANCE_FACTOR < tally.first_weight
+            && !kind.is_about_involved_request();
         if step.is_essential || (tally.count < count_max && !is_dwarfed) {
-            candidates.push(Candidate::new(step, tally.count));
+            candidates.push(Candidate { step, repeats: tally.count });
             tally.count += 1;
         }
     }
     // Among equal penalties, a full queue comes first.
-    candidates.sort_by_key(|candidate| (candidate.penalty, !is_full_queue(&candidate.step)));
+    candidates.sort_by_key(|candidate| (candidate.penalty(), !is_full_queue(&candidate.step)));
     candidates
 }
 

@@ -1,53 +1,24 @@
 //! The cluster state that all condition-detection rules share: the leader, the working links, and
 //! each node's impairments.
 //!
-//! A fault acts through *primitives*, such as "drop the messages on this link". A primitive is
-//! *dormant* until a trace record cites one of that fault's primitives as a cause, and *active*
-//! from then until the fault is healed. Only active primitives impair nodes.
+//! A fault acts through *primitives*, such as "drop the messages on this link". They impair nodes
+//! only while they are *active*: from the fault's first effect, such as the first dropped message,
+//! until it is healed. Before that they are *dormant*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::impairment::{
+    Impairment, drops_all, has_equal_ends, impaired_by, impairment_of, targets_of,
+};
 use super::rules::membership_change_errors::Configurations;
 use crate::lab::Scenario;
 use crate::lab::scenario::Characteristics;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, Direction, DiskFault, EventId, EventKind, FaultId, FaultPrimitive, Instant, Lie,
-    NodeSelector, ProcessState, ProtocolEvent, Rate, Record, Rejection, Role,
+    Address, EventId, EventKind, FaultId, FaultPrimitive, Instant, Lie, ProcessState,
+    ProtocolEvent, Record, Role,
 };
-
-/// A way in which a fault impairs a node. Variants are ordered most severe first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Impairment {
-    Down,
-    Paused,
-    DiskBlocked,
-    Partitioned,
-    CannotSend,
-    /// Is Byzantine, and sends nothing to most nodes.
-    Withholds,
-    CannotReceive,
-    Byzantine,
-    Slow,
-    SlowDisk,
-    LosesMessages,
-    SlowLinks,
-    /// Drops or delays client requests, but treats its peers normally.
-    Gray,
-}
-
-impl Impairment {
-    /// Returns whether a node with this impairment cannot vote or acknowledge at all.
-    pub fn is_stopped(self) -> bool {
-        self <= Impairment::DiskBlocked
-    }
-
-    /// Returns whether a node with this impairment is stopped or partitioned.
-    pub fn is_unavailable(self) -> bool {
-        self < Impairment::Byzantine
-    }
-}
 
 /// A primitive, and the fault that applied it.
 #[derive(Debug)]
@@ -81,7 +52,8 @@ pub(crate) struct Cluster {
 
     /// The primitives of the faults that have had an effect, by the record that applied each.
     active_primitives: BTreeMap<EventId, Applied>,
-    /// The primitives of the faults that have had no effect yet. They are not errors.
+    /// The primitives of the faults that have had no effect yet, such as a cut link on which no
+    /// message has been sent. They impair no node.
     dormant_primitives: BTreeMap<EventId, Applied>,
     /// The faults that have had an effect.
     activated: BTreeSet<FaultId>,
@@ -227,28 +199,13 @@ impl Cluster {
                 .insert((if is_down { Impairment::Down } else { Impairment::Paused }, *node));
         }
 
-        // Add what each primitive does to its targets. A partition can be made of several
-        // primitives, so only collect the targets here, and test their links below.
-        let mut maybe_isolated: BTreeSet<Address> = BTreeSet::new();
-        for Applied { primitive, .. } in self.primitives() {
-            if let FaultPrimitive::Link { from, to, .. } = primitive.as_ref()
-                && from.members().len() == to.members().len()
-            {
-                // The two ends are the same size. In a cluster, both may have lost their majority,
-                // so test the receivers too. In a service graph, the link says nothing about either
-                // end, which its other callers may still reach.
-                if self.is_service_graph {
-                    continue;
-                }
-                maybe_isolated.extend(to.members());
-            }
-            maybe_isolated.extend(targets_of(primitive));
+        for primitive in self.impairing_primitives() {
             if let Some(impairment) = impairment_of(primitive) {
                 impairments.extend(impaired_by(primitive).iter().map(|node| (impairment, *node)));
             }
         }
-
-        for node in maybe_isolated {
+        // A partition can be made of several primitives, so test each node's links together.
+        for node in self.possibly_isolated() {
             if node.is_node()
                 && let Some(impairment) = self.isolation(node)
             {
@@ -256,6 +213,31 @@ impl Cluster {
             }
         }
         impairments
+    }
+
+    /// Iterates over the active primitives that can impair a node.
+    fn impairing_primitives(&self) -> impl Iterator<Item = &FaultPrimitive> {
+        // A link fault is blamed on its smaller end. In a service graph, one with equal ends is
+        // blamed on neither, because other callers may still reach both.
+        self.primitives()
+            .map(|applied| applied.primitive.as_ref())
+            .filter(|primitive| !(self.is_service_graph && has_equal_ends(primitive)))
+    }
+
+    /// Lists the addresses that the active faults may have partitioned from the majority.
+    fn possibly_isolated(&self) -> BTreeSet<Address> {
+        let mut addresses = BTreeSet::new();
+        for primitive in self.impairing_primitives() {
+            addresses.extend(targets_of(primitive));
+            // If four nodes are split two and two, neither side has a majority. `targets_of`
+            // returns only the senders, so add the receivers.
+            if let FaultPrimitive::Link { to: receivers, .. } = primitive
+                && has_equal_ends(primitive)
+            {
+                addresses.extend(receivers.members());
+            }
+        }
+        addresses
     }
 
     /// Returns the kind of partition that isolates `node`, or `None` if it can exchange messages
@@ -405,89 +387,4 @@ impl Cluster {
 /// Returns the smallest number of votes that is more than half of `voters`.
 pub(super) const fn majority_of(voters: usize) -> usize {
     voters / 2 + 1
-}
-
-/// Returns whether a primitive drops every message from `sender` to `receiver`.
-fn drops_all(primitive: &FaultPrimitive, sender: Address, receiver: Address) -> bool {
-    match primitive {
-        FaultPrimitive::Link { from, to, fate: link } => {
-            link.loss == Rate::ALWAYS
-                && from.members().contains(&sender)
-                && to.members().contains(&receiver)
-        }
-        FaultPrimitive::Omit { node: targets, way: direction, rate } => {
-            let end = if *direction == Direction::Send { sender } else { receiver };
-            *rate == Rate::ALWAYS && targets.members().contains(&end)
-        }
-        FaultPrimitive::Lie { node: senders, lie: Lie::Withhold { from: receivers } } => {
-            senders.members().contains(&sender) && receivers.members().contains(&receiver)
-        }
-        _ => false,
-    }
-}
-
-/// Returns the impairment that a fault primitive causes at its target nodes. Crashes, pauses and
-/// partitions are detected separately and yield `None`.
-pub(super) fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
-    Some(match primitive {
-        FaultPrimitive::Gray { rate: Rate::NEVER, .. } => return None,
-        FaultPrimitive::Write { trouble: DiskFault::Hangs, .. } => Impairment::DiskBlocked,
-        FaultPrimitive::Write { trouble: DiskFault::Slow(_), .. } => Impairment::SlowDisk,
-        FaultPrimitive::Service { .. } => Impairment::Slow,
-        FaultPrimitive::Gray { .. } | FaultPrimitive::Reject { how: Rejection::Error, .. } => {
-            Impairment::Gray
-        }
-        FaultPrimitive::Lie { .. } => Impairment::Byzantine,
-        FaultPrimitive::Omit { rate, .. } if *rate != Rate::ALWAYS => Impairment::LosesMessages,
-        // A lossy or slow link to clients alone is a gray failure: the node's peers see nothing.
-        FaultPrimitive::Link { fate: link, .. }
-            if servers_of_client_link(primitive).is_some()
-                && (link.loss > Rate::NEVER || link.delay.is_some()) =>
-        {
-            Impairment::Gray
-        }
-        // A link fault lies between two groups, `from` and `to`. Blame no node if the groups are
-        // the same size, or if one has no cluster nodes (only clients, for example).
-        FaultPrimitive::Link { from, to, .. }
-            if from.members().len() == to.members().len() || !has_nodes(from) || !has_nodes(to) =>
-        {
-            return None;
-        }
-        // A link that loses every message is a partition, which `Cluster::isolation` detects.
-        FaultPrimitive::Link { fate: link, .. }
-            if link.loss != Rate::NEVER && link.loss != Rate::ALWAYS =>
-        {
-            Impairment::LosesMessages
-        }
-        FaultPrimitive::Link { fate: link, .. } if link.delay.is_some() => Impairment::SlowLinks,
-        _ => return None,
-    })
-}
-
-/// Returns the nodes that a primitive targets. For a link, they are the smaller of its two ends.
-pub(super) fn targets_of(primitive: &FaultPrimitive) -> &[Address] {
-    primitive.held().unwrap_or_default()
-}
-
-/// Returns the nodes that suffer the impairment of a primitive, if it causes one.
-fn impaired_by(primitive: &FaultPrimitive) -> &[Address] {
-    servers_of_client_link(primitive).unwrap_or_else(|| targets_of(primitive))
-}
-
-/// Returns the nodes at one end of a link fault, if its other end has only clients.
-fn servers_of_client_link(primitive: &FaultPrimitive) -> Option<&[Address]> {
-    let FaultPrimitive::Link { from, to, .. } = primitive else { return None };
-    match (has_only_clients(from), has_only_clients(to)) {
-        (false, true) => Some(from.members()),
-        (true, false) => Some(to.members()),
-        _ => None,
-    }
-}
-
-fn has_nodes(group: &NodeSelector) -> bool {
-    group.members().iter().any(|member| member.is_node())
-}
-
-fn has_only_clients(group: &NodeSelector) -> bool {
-    group.members().iter().all(|member| matches!(member, Address::Client(_)))
 }

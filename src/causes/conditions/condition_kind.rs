@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use super::cluster_state::Impairment;
+use super::impairment::Impairment;
 use super::request_fates::AttemptOutcome;
 use crate::oracles::finding_facts::Request;
 use crate::sim::{
@@ -232,6 +232,18 @@ pub(crate) enum Importance {
     Minor,
 }
 
+impl Importance {
+    pub const fn is_deciding_or_key(self) -> bool {
+        matches!(self, Importance::Deciding | Importance::Key)
+    }
+
+    /// Returns the less important of `self` and `limit`.
+    pub fn demoted_to(self, limit: Importance) -> Importance {
+        // The most important variant is the smallest.
+        self.max(limit)
+    }
+}
+
 /// Which failures a kind of condition can explain, and how prominently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Relevance {
@@ -397,9 +409,8 @@ impl ConditionKind {
     }
 
     /// Returns whether each occurrence affects one message, or one order of a Byzantine general,
-    /// and not the whole node. That message may belong to any request. By contrast,
-    /// `is_about_one_request` holds only for the requests of the failure.
-    pub const fn concerns_one_request(&self) -> bool {
+    /// and not the whole node. That message may belong to any request.
+    pub const fn affects_single_messages(&self) -> bool {
         use DecisionKind as D;
         matches!(
             self,
@@ -424,12 +435,12 @@ impl ConditionKind {
                 | Self::AttractsTraffic
                 | Self::OtherEvent(_)
                 | Self::Decided { .. }
-        ) && !self.is_about_one_request()
+        ) && !self.is_about_involved_request()
     }
 
     /// Returns whether the condition concerns one specific request involved in the failure. Such
     /// conditions are not compared with a rerun, in which different requests would be involved.
-    pub const fn is_about_one_request(&self) -> bool {
+    pub const fn is_about_involved_request(&self) -> bool {
         matches!(
             self,
             Self::Decided { concerns_failure: true, .. }

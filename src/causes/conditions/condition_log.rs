@@ -18,9 +18,8 @@ const MERGE_GAP_MAX: Span = Span::secs(2);
 const CONDITIONS_MAX: usize = 100_000;
 /// The extent of one event of a series, which counts as much as a state that lasts 1 ms.
 const EVENT_EXTENT: u64 = 1_000;
-/// The `Occurrence::detail` of an event whose message carries a request or a value of the failure
-/// that is being explained.
-pub(super) const ABOUT_FAILURE: u64 = u64::MAX;
+/// The `Occurrence::detail` that `add_event_about_failure` logs. No measurement is this large.
+const ABOUT_FAILURE: u64 = u64::MAX;
 
 /// The kind of an abnormal condition and the nodes that it concerns, without its timing.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +53,12 @@ impl Fact {
 
     pub fn labelled(self, label: &'static str) -> Fact {
         Fact { label, ..self }
+    }
+
+    /// Returns whether this is `HeartbeatsArrive` in a cluster without a leader, where heartbeats
+    /// only feed a failure detector. Only those are labelled with their message type.
+    pub const fn is_leaderless_heartbeat(&self) -> bool {
+        matches!(self.kind, ConditionKind::HeartbeatsArrive { .. }) && !self.label.is_empty()
     }
 }
 
@@ -94,6 +99,13 @@ pub(crate) struct Occurrence {
     /// A number whose meaning depends on the kind of condition: a measurement such as a delay in
     /// microseconds, the `request_key` of a decision, or 0 if there is none.
     pub detail: u64,
+}
+
+impl Occurrence {
+    /// Returns whether the event was logged with `ConditionLog::add_event_about_failure`.
+    pub const fn is_about_failure(&self) -> bool {
+        self.detail == ABOUT_FAILURE
+    }
 }
 
 /// A fact that is true of each of some events, and says nothing about the time between them.
@@ -262,6 +274,12 @@ impl ConditionLog {
     /// Logs one event, in the same series as its recent occurrences.
     pub fn add_event(&mut self, fact: Fact, record: &Record) {
         self.add_sample(fact, record, record.at, 0);
+    }
+
+    /// Like `add_event`, for a message that carries a request or a value of the failure that is
+    /// being explained.
+    pub fn add_event_about_failure(&mut self, fact: Fact, record: &Record) {
+        self.add_sample(fact, record, record.at, ABOUT_FAILURE);
     }
 
     /// Logs one event that began at `began` and has a measurement, such as a delay.

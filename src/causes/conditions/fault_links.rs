@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use super::cluster_state::{Impairment, impairment_of, targets_of};
 use super::condition_kind::{Bottleneck, ConditionKind};
 use super::condition_log::Fact;
+use super::impairment::{Impairment, impairment_of, targets_of};
 use super::request_fates::AttemptOutcome;
 use crate::sim::{
     Address, CallFailure, DecisionKind, DropReason, FaultId, FaultPrimitive, InstanceEvent,
@@ -44,9 +44,6 @@ fn shows_primitive(fact: &Fact, primitive: &FaultPrimitive) -> bool {
     let kind = &fact.kind;
     let is_at_target = fact.node.is_some_and(|node| is_target(primitive, node));
     match primitive {
-        // A read of a value that no client wrote shows corruption at the node that served it.
-        P::Corrupt { .. } if kind.is_invented_read() => is_at_target,
-        // The faults from here to `Turn` stop no node, so only particular conditions show them.
         // `Surge` and `Burst` add client requests.
         P::Surge { .. } | P::Burst { .. } => {
             matches!(kind, K::LoadRise { .. } | K::OverCapacity { .. } | K::QueueFull | K::Queueing)
@@ -66,14 +63,22 @@ fn shows_primitive(fact: &Fact, primitive: &FaultPrimitive) -> bool {
         // `Turn` overrides a protocol setting at its targets, which shows in their decisions.
         P::Turn { .. } => is_at_target && matches!(kind, K::Decided { .. }),
         P::Link { .. } | P::Omit { .. } => shows_network_fault(fact, primitive),
-        // A falsely suspected node is running, so the suspicion does not show its crash.
-        P::Power { to: ProcessState::Down, .. }
-            if matches!(kind, K::Reported("false suspicion", _)) =>
-        {
-            false
+        _ => shows_node_fault(fact, primitive),
+    }
+}
+
+/// Like `shows_primitive`, for a primitive that stops or impairs its targets, such as a crash.
+fn shows_node_fault(fact: &Fact, primitive: &FaultPrimitive) -> bool {
+    use {ConditionKind as K, FaultPrimitive as P};
+    match (&fact.kind, primitive) {
+        // A read of a value that no client wrote shows corruption at the node that served it.
+        (kind, P::Corrupt { .. }) if kind.is_invented_read() => {
+            fact.node.is_some_and(|node| is_target(primitive, node))
         }
-        // A timeout across a partition shows only a network fault, which was handled above.
-        _ if matches!(kind, K::Timeouts { is_partitioned: true, .. }) => false,
+        // A falsely suspected node is running, so the suspicion does not show its crash. And a
+        // timeout across a partition shows only a network fault.
+        (K::Reported("false suspicion", _), P::Power { to: ProcessState::Down, .. })
+        | (K::Timeouts { is_partitioned: true, .. }, _) => false,
         _ => names_target(fact, primitive),
     }
 }

@@ -14,9 +14,15 @@ mod choose_steps;
 pub(crate) mod cluster_state;
 pub(crate) mod condition_kind;
 pub(crate) mod condition_log;
+mod connection;
 pub(crate) mod ending;
+mod exclusions;
 pub(crate) mod exposure;
+pub(crate) mod failure;
 pub(crate) mod fault_links;
+mod fault_origin;
+mod grouping;
+pub(crate) mod impairment;
 mod monitoring;
 mod periods;
 pub(crate) mod request_fates;
@@ -106,6 +112,16 @@ impl Focus {
             is_invented_value: evidence.is_invented_value(),
             is_abort,
         }
+    }
+
+    /// Returns whether the failure happened to a client's request, such as one that timed out.
+    const fn is_about_request(&self) -> bool {
+        self.subject.is_some()
+    }
+
+    /// Returns whether the failure is about one key of the store.
+    const fn is_about_key(&self) -> bool {
+        self.key.is_some()
     }
 
     /// Returns whether a message is about a transaction or a value of the failure.

@@ -3,7 +3,9 @@
 //!
 //! Messages name their request, but timers and failed calls do not. These are matched to a request
 //! through their *handler*, which is the event that the client was handling when it sent the
-//! attempt or armed the timer. The trace records the handler as a record's first cause.
+//! attempt or armed the timer. The trace records the handler as a record's first cause. For
+//! example, while c1 handles a redirect, it resends the request and arms a timeout. The send and
+//! the timer both cite the redirect, so the timer belongs to that attempt.
 //!
 //! `AttemptLog::observe` takes each trace record, and forgets the requests that succeed in time.
 //! The rest are *harmed*: they failed, were slow or got an incomplete response. After the run,
@@ -127,6 +129,12 @@ struct History {
     events: Vec<EventId>,
     is_served: bool,
     is_read: bool,
+}
+
+impl History {
+    const fn is_finished(&self) -> bool {
+        self.events.is_empty()
+    }
 }
 
 /// The attempts of every request that is open, failed or was slow.
@@ -372,7 +380,7 @@ impl AttemptLog {
     /// has finished.
     fn add_handler(&mut self, handler: EventId, request: Request) {
         if let Some(history) = self.requests.get_mut(&request)
-            && !history.events.is_empty()
+            && !history.is_finished()
         {
             history.events.push(handler);
             self.handlers.entry(handler).or_default().push(request);

@@ -66,8 +66,7 @@ impl<'a> Step<'a> {
 
     /// Lowers the step's importance to `limit`, unless it is already lower.
     pub fn demote_to(&mut self, limit: Importance) {
-        // The most important variant is the smallest.
-        self.importance = self.importance.max(limit);
+        self.importance = self.importance.demoted_to(limit);
     }
 
     /// Returns the condition that represents the step.
@@ -90,6 +89,11 @@ impl<'a> Step<'a> {
 
     pub fn is_decision(&self) -> bool {
         matches!(self.kind(), ConditionKind::Decided { .. })
+    }
+
+    /// Returns whether the step is a decision that was made only once.
+    pub fn is_single_decision(&self) -> bool {
+        self.is_decision() && self.count() == 1
     }
 
     /// Returns whether the step says that a node is over capacity.
@@ -138,7 +142,7 @@ impl<'a> Step<'a> {
         let mut nodes: BTreeMap<Address, Vec<Rates>> = BTreeMap::new();
         for condition in &self.conditions {
             let Some(node) = condition.fact.node else { continue };
-            let seconds = condition.events().iter().map(|event| Rates::of_size(event.detail));
+            let seconds = condition.events().iter().map(|event| Rates::unpack(event.detail));
             nodes.entry(node).or_default().extend(seconds);
         }
         nodes

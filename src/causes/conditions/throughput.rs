@@ -13,9 +13,10 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster_state::{Cluster, Impairment};
+use super::cluster_state::Cluster;
 use super::condition_kind::{Bottleneck, ConditionKind};
 use super::condition_log::{ConditionLog, Fact};
+use super::impairment::Impairment;
 use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
@@ -42,8 +43,8 @@ impl Rates {
     }
 
     /// Unpacks the `detail` of an `OverCapacity` event.
-    pub const fn of_size(size: u64) -> Rates {
-        Rates { arrived: (size >> 32) as u32, handled: size as u32 }
+    pub const fn unpack(detail: u64) -> Rates {
+        Rates { arrived: (detail >> 32) as u32, handled: detail as u32 }
     }
 
     /// Returns whether arrivals exceed the work handled by more than 20% plus 2.

@@ -2,15 +2,11 @@
 //!
 //! Each step describes the events of one kind, such as dropped messages. Many requests run at once,
 //! so an event of the right kind may be about another request.
-//!
-//! Two tests of a kind of condition sound alike. `is_about_one_request` means that it is about a
-//! request of the violation. `concerns_one_request` means that each event affects just one message,
-//! which may belong to any request.
 
 use std::collections::BTreeSet;
 
 use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
-use super::condition_log::{ABOUT_FAILURE, Citation, ConditionLog};
+use super::condition_log::{Citation, ConditionLog};
 use super::step::Step;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::ANSWER;
@@ -19,25 +15,28 @@ use crate::sim::{DecisionKind, DropReason, EventId};
 
 /// Returns the event of a step that led to the violation: the first that is about the violation's
 /// own requests, or else the latest that is its causal ancestor.
-pub(super) fn link(step: &Step<'_>, is_ancestor: &dyn Fn(EventId) -> bool) -> Option<EventId> {
-    if step.kind().is_about_one_request() {
+pub(super) fn leading_event(
+    step: &Step<'_>,
+    is_ancestor: &dyn Fn(EventId) -> bool,
+) -> Option<EventId> {
+    if step.kind().is_about_involved_request() {
         return Some(step.first_record().event);
     }
     let events = step.conditions.iter().flat_map(|condition| condition.events());
-    let about_failure = events.clone().filter(|event| event.detail == ABOUT_FAILURE);
+    let about_failure = events.clone().filter(|event| event.is_about_failure());
     if let Some(first) = about_failure.map(|event| event.record.event).min() {
         return Some(first);
     }
     events.map(|event| event.record.event).filter(|id| is_ancestor(*id)).max()
 }
 
-/// Returns whether each event of a step affects one request, and none led to the violation.
+/// Returns whether a step is about individual messages, none of which led to the violation.
 pub(super) fn is_about_other_request(step: &Step<'_>) -> bool {
-    step.kind().concerns_one_request() && step.link.is_none()
+    step.kind().affects_single_messages() && step.link.is_none()
 }
 
-/// Returns whether a step accompanied the violation without contributing to it.
-pub(super) fn is_bystander(step: &Step<'_>, log: &ConditionLog, class: ExplainedFailures) -> bool {
+/// Returns whether a step happened alongside the violation, without contributing to it.
+pub(super) fn is_incidental(step: &Step<'_>, log: &ConditionLog, class: ExplainedFailures) -> bool {
     use ConditionKind as K;
     match step.kind() {
         // A node should step down when its lease expires, so that cannot violate safety.

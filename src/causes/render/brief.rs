@@ -13,19 +13,12 @@
 //! ```
 //!
 //! The caller passes each *step* (a group of abnormal conditions of one kind) to
-//! `BriefWriter::add`, and then calls `finish`. With `candidates`, these choose the errors:
+//! `BriefWriter::add`, and then calls `finish`. The `candidates` module chooses which steps get a
+//! sentence.
 //!
-//! 1. Drop each step that is an *aside* (nothing shows that it led to the failure), or that only
-//!    repeats another line.
-//! 2. Give sentences first to the *essential* steps, without which the path from the faults to the
-//!    failure would be broken, and then to the others. Within each group, `Importance` sets the
-//!    order, and *rank* breaks its ties.
-//! 3. Mark at most one line as *deciding* (`►`). Of the chosen steps that the failure went through
-//!    (those *on the path*), it is the first by importance and rank. If a protocol rule that is
-//!    off let the failure happen, a line about that rule is marked instead.
-//!
-//! A *gap* means that no known error leads from the faults to the failure. The *aftermath* is how
-//! the failure goes on after its faults end.
+//! At most one line is marked as *deciding* (`►`): the step at which the system stopped tolerating
+//! the fault. If a protocol rule that is off let the failure happen, a line about that rule is
+//! marked instead.
 
 use std::collections::BTreeSet;
 
@@ -178,6 +171,7 @@ impl<'a> BriefWriter<'a> {
 
     /// Offers a step for the explanation. `error` is its form in the full report.
     pub fn add(&mut self, step: &Step<'_>, error: &Finding) {
+        // Nothing shows that an aside led to the failure.
         if step.is_aside {
             return;
         }
@@ -192,8 +186,8 @@ impl<'a> BriefWriter<'a> {
         }
 
         let Priority { importance, rank } = Priority::of(step, reason.as_deref());
-        // Failed attempts with a reason are essential. The user would otherwise expect a retry to
-        // save the request.
+        // Always show failed attempts that come with a reason, such as "Retries are off". The user
+        // would otherwise expect a retry to save the request.
         let explains_no_retry = matches!(step.kind(), K::Attempts(_)) && reason.is_some();
         let line = self.error_line(step, error);
         self.errors.push(Candidate {
@@ -276,8 +270,8 @@ impl<'a> BriefWriter<'a> {
             line.text = names.sentence(&line.text);
         }
 
-        // The failure's count of requests is the only one that the explanation gives. So cite the
-        // reruns only if all of their counts are zero, which is written as "no request".
+        // A second count of requests would compete with the failure's own. So quote the reruns'
+        // counts only if they are all zero, as in "Without F1, no request fails in this period".
         let harmless_reruns =
             reruns.as_ref().filter(|reruns| reruns.without.values().all(|count| *count == 0));
         Brief {
@@ -403,7 +397,9 @@ impl<'a> BriefWriter<'a> {
         Aftermath::of(last_end, &self.harmed, harmed_without_fault, next_fault_at, session)
     }
 
-    /// Writes the lines after the errors: any gap in the explanation, the aftermath and the failure.
+    /// Writes the lines after the errors. They say whether the explanation has a *gap* (no known
+    /// error leads from the faults to the failure), whether the failure outlasts its faults, and
+    /// what the failure is.
     fn closing_lines(
         &self,
         chain: &Chain,

@@ -3,9 +3,6 @@
 //! Each error of the chain is a [`Candidate`]. A few rules first demote those whose point another
 //! one makes better. The most important are then chosen until no sentences are left. At most one is
 //! marked as *deciding*: the step at which the system stopped tolerating the fault.
-//!
-//! `Importance` sorts the most important first: `Deciding`, `Key`, `Supporting`, `Minor`. An
-//! error's `Fact` gives its kind (`K`) and its nodes.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +10,9 @@ use super::brief::{Line, Stage};
 use super::conditions::Narrator;
 use super::exhibit::Exhibit;
 use super::sharing::Sharing;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::{ConditionKind as K, Importance};
 use crate::causes::conditions::condition_log::Fact;
+use crate::causes::conditions::impairment::Impairment;
 use crate::english;
 use crate::oracles::client_harm::Harm;
 use crate::sim::{CorruptionSite, FaultId, Instant};
@@ -97,7 +94,8 @@ impl Candidates {
     /// Demotes the errors whose point another one makes better. `outlasts_fault` says whether the
     /// failure goes on after its faults have ended.
     pub fn demote_redundant(&mut self, narrator: &Narrator, outlasts_fault: bool) {
-        self.prefer_named_pool(narrator);
+        self.remove_vague_overloads(narrator);
+        self.promote_exhausted_pools();
         self.demote_bit_flips();
 
         let is_over_capacity = self
@@ -111,26 +109,32 @@ impl Candidates {
         }
     }
 
-    /// Lets the error that names an exhausted pool replace the one that does not. It is the deciding
-    /// one, unless the calls would fail even with a connection.
-    fn prefer_named_pool(&mut self, narrator: &Narrator) {
+    /// If an error names an exhausted connection pool, removes those that only say "overloaded". An
+    /// essential one stays if it is about a different service.
+    fn remove_vague_overloads(&mut self, narrator: &Narrator) {
         let service_of = |error: &Candidate| narrator.service(error.fact.node?);
         let pools = self.errors.iter().filter(|error| error.names_exhausted_pool());
         let services_with_pool: Vec<usize> = pools.filter_map(service_of).collect();
-        // Remove the general "overloaded" errors, except essential ones about other services.
-        if !services_with_pool.is_empty() {
-            self.errors.retain(|error| {
-                let is_overload = matches!(error.fact.kind, K::Reported("overloaded", _));
-                let is_covered =
-                    service_of(error).is_some_and(|service| services_with_pool.contains(&service));
-                !is_overload || (error.is_essential && !is_covered)
-            });
+        if services_with_pool.is_empty() {
+            return;
         }
+        self.errors.retain(|error| {
+            if !matches!(error.fact.kind, K::Reported("overloaded", _)) {
+                return true;
+            }
+            let has_named_pool =
+                service_of(error).is_some_and(|service| services_with_pool.contains(&service));
+            error.is_essential && !has_named_pool
+        });
+    }
 
-        // Calls would fail even with a connection if the callee is partitioned, or worse than slow.
+    /// Makes an exhausted pool the deciding error, unless the calls would fail even with a
+    /// connection. They would if the callee is partitioned, or has any impairment but slowness.
+    fn promote_exhausted_pools(&mut self) {
         let is_callee_broken = self.errors.iter().any(|error| match error.fact.kind {
-            K::Timeouts { impairment, is_partitioned: is_cut, .. } => {
-                is_cut || impairment.is_some_and(|impairment| impairment != Impairment::Slow)
+            K::Timeouts { impairment, is_partitioned, .. } => {
+                is_partitioned
+                    || impairment.is_some_and(|impairment| impairment != Impairment::Slow)
             }
             _ => false,
         });
@@ -144,8 +148,8 @@ impl Candidates {
         }
     }
 
-    /// A bit flip in memory or on disk only repeats its fault. It gives way to an error that shows
-    /// the damage, and is never the deciding one.
+    /// "A bit flips in n2's memory" only repeats its fault, so it is never the deciding error. If a
+    /// bad read shows the damage of the same fault, the read replaces it.
     fn demote_bit_flips(&mut self) {
         use CorruptionSite::{Disk, Memory};
         let is_flip_on_path = |error: &Candidate| {
@@ -179,8 +183,7 @@ impl Candidates {
                 K::InRotation(Impairment::Down, _) => Importance::Key,
                 _ => continue,
             };
-            // The greater of two values is the less important.
-            error.importance = error.importance.max(demoted);
+            error.importance = error.importance.demoted_to(demoted);
         }
     }
 
@@ -209,7 +212,7 @@ impl Candidates {
         let mut key_errors: Vec<&Candidate> = self
             .errors
             .iter()
-            .filter(|error| error.is_on_path && error.importance <= Importance::Key)
+            .filter(|error| error.is_on_path && error.importance.is_deciding_or_key())
             .collect();
         key_errors.sort_by_key(|error| (error.importance, error.rank));
 
@@ -261,7 +264,7 @@ impl Candidates {
             // Give each kind of error one sentence. Transaction outcomes are exempt, because it
             // takes both a commit and an abort to show that they conflict.
             let is_new = !chosen_kinds.contains(&kind) || kind == "transaction outcome";
-            let is_wanted = error.importance <= Importance::Key || choices.len() < ERRORS_MIN;
+            let is_wanted = error.importance.is_deciding_or_key() || choices.len() < ERRORS_MIN;
             let deserves_sentence = error.is_essential || (is_wanted && is_new);
             if sentences_left == 0 || !deserves_sentence {
                 continue;
@@ -285,9 +288,9 @@ impl Candidates {
 
     /// Returns the indexes of the errors, in the order in which they may claim a sentence.
     fn by_priority(&self) -> Vec<usize> {
-        // Essential errors come first. Normally importance orders them, so that the deciding one
-        // gets a sentence. If an error that shows a fault can be the deciding one, the essential
-        // errors that show no fault can wait until every fault has been shown.
+        // Essential errors come first, in order of importance, so that the deciding one gets a
+        // sentence. But each fault should get a sentence too. So if the deciding error is itself
+        // the effect of a fault, the essential errors that show no fault go after those that do.
         let has_deciding_fault = self.errors.iter().any(|error| {
             error.is_essential
                 && error.is_on_path

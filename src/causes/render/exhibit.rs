@@ -5,11 +5,11 @@
 //! is either a lasting state, such as a lost quorum, or a series of events. In general, load gets a
 //! chart, a state gets a request that it held up, and an event gets the messages around it.
 
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::{Bottleneck, ConditionKind as K};
 use crate::causes::conditions::condition_log::{Condition, Fact};
 use crate::causes::conditions::exposure::HarmedRequest;
 use crate::causes::conditions::fault_links::troubled_nodes;
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::{Rates, Throughput, most_overloaded};
 use crate::lab::Session;
@@ -67,9 +67,7 @@ impl Exhibit {
     ) -> Exhibit {
         let condition = step.main();
         let fact = &condition.fact;
-        let first_record = step.first().first().event;
-        let is_lasting = condition.state().is_some()
-            || matches!(fact.kind, K::WorkersBlocked { .. } | K::StillWaiting { .. });
+        let first_record = step.first_record().event;
 
         match &fact.kind {
             // The load comes from the clients, not from a node.
@@ -103,19 +101,31 @@ impl Exhibit {
                 Exhibit::Timestamps(first_record)
             }
             K::Reported(..) => Exhibit::of_oracle_error(condition),
-            _ if is_lasting => Exhibit::of_state(condition, harmed),
-            // Prefer the occurrence that led to the violation (`link`) to an arbitrary one.
-            kind if kind.concerns_one_request() => {
-                step.link.map_or(Exhibit::Sample(first_record), Exhibit::event)
+            // These are logged as events, but each stands for a wait.
+            K::WorkersBlocked { .. } | K::StillWaiting { .. } => {
+                Exhibit::of_state(condition, harmed)
             }
-            K::RequestMessageLost { .. } => Exhibit::Event(first_record, first_records(step)),
-            kind => {
-                // If a fault hit each node directly, show the same event at the other nodes too.
-                let is_local = fact.peer.is_none() && kind.is_direct_effect();
-                let at_other_nodes = if is_local { first_records(step) } else { Vec::new() };
-                Exhibit::Event(step.link.unwrap_or(first_record), at_other_nodes)
-            }
+            _ if condition.state().is_some() => Exhibit::of_state(condition, harmed),
+            _ => Exhibit::of_events(step),
         }
+    }
+
+    /// Chooses the evidence for a series of events, such as dropped messages.
+    fn of_events(step: &Step<'_>) -> Exhibit {
+        let fact = step.fact();
+        let first_record = step.first_record().event;
+        // Prefer the event that led to the violation to an arbitrary one.
+        let leading_event = step.link;
+        if fact.kind.affects_single_messages() {
+            return leading_event.map_or(Exhibit::Sample(first_record), Exhibit::event);
+        }
+        if matches!(fact.kind, K::RequestMessageLost { .. }) {
+            return Exhibit::Event(first_record, first_records(step));
+        }
+        // If a fault hit each node directly, show the same event at the other nodes too.
+        let is_local = fact.peer.is_none() && fact.kind.is_direct_effect();
+        let at_other_nodes = if is_local { first_records(step) } else { Vec::new() };
+        Exhibit::Event(leading_event.unwrap_or(first_record), at_other_nodes)
     }
 
     fn of_throughput(

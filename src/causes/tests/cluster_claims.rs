@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::conditions::Claim;
-use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::impairment::Impairment;
 use crate::sim::{
     Address, ClientReport, DiskFault, EventId, EventKind, FaultPrimitive as P, Lie, Outcome,
     ProcessState, ProtocolEvent, Rate, Role,

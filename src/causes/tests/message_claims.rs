@@ -1,8 +1,8 @@
 //! Checks the sentences about messages and about clients' attempts.
 
 use super::conditions::Claim;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::Bottleneck;
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::conditions::request_fates::AttemptOutcome;
 use crate::causes::conditions::throughput::Rates;
 use crate::lab::scenario::facts::RefusedWrite;
@@ -287,7 +287,7 @@ impl Claim<'_> {
                 _ => {}
             }
         }
-        let Rates { arrived, handled } = Rates::of_size(self.size);
+        let Rates { arrived, handled } = Rates::unpack(self.size);
         handled == done && handled < arrived && arrived <= sent && sent <= arrived + lost
     }
 

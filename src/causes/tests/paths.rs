@@ -325,7 +325,7 @@ fn measured_capacity_is_what_the_settings_allow() {
     let over = detector.log.conditions.iter();
     let over = over.filter(|it| matches!(it.fact.kind, K::OverCapacity { .. }));
     let seconds: Vec<_> =
-        over.flat_map(Condition::events).map(|it| Rates::of_size(it.detail)).collect();
+        over.flat_map(Condition::events).map(|it| Rates::unpack(it.detail)).collect();
     let mean = |of: fn(&Rates) -> u32| seconds.iter().map(of).sum::<u32>() / seconds.len() as u32;
     assert!(seconds.len() >= 6, "{seconds:?}");
     assert!(mean(|it| it.handled).abs_diff(80) <= 8, "{seconds:?}");

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conditions::Claim;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::Stay;
+use crate::causes::conditions::impairment::Impairment;
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventId, EventKind, InstanceEvent, MessageClass,
     ProbeFailure, ProcessState, ProtocolEvent, Record, Span,

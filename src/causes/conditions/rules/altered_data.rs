@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
-use crate::causes::conditions::condition_log::{ABOUT_FAILURE, ConditionLog, Fact};
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::impairment::Impairment;
 use crate::lab::scenario::message_facts::{Claim, MessageFacts};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CorruptionSite, EventKind, FaultPrimitive, Lie, MessageSummary, Record};
@@ -108,16 +108,19 @@ fn log_alterations(
         // The label distinguishes a vote that is granted from one that is refused.
         let facts = MessageFacts::of(message, None);
         let label = facts.label.map_or(message.kind.name, |(full_label, _)| full_label);
-        // Mark the messages that carry a request or a value of the failure being explained.
-        let detail = if focus.is_carried_by(&facts) { ABOUT_FAILURE } else { 0 };
         let fact = Fact::between(sender, recipient, kind).labelled(label);
-        log.add_sample(fact, record, record.at, detail);
+        if focus.is_carried_by(&facts) {
+            log.add_event_about_failure(fact, record);
+        } else {
+            log.add_event(fact, record);
+        }
     }
 }
 
 /// Returns how a fault alters the messages that cite it, if it does.
 const fn alteration_by(primitive: &FaultPrimitive) -> Option<ConditionKind> {
     match primitive {
+        // A Byzantine node sends false content, and `lie_kind` says what is false about it.
         FaultPrimitive::Lie { lie: Lie::Tell { says: lie_kind, .. }, .. } => {
             Some(ConditionKind::Falsified(Some(*lie_kind)))
         }

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, request_key};
+use crate::causes::conditions::impairment::Impairment;
 use crate::lab::scenario::TimeoutReaction;
 use crate::oracles::finding_facts::Request;
 use crate::sim::kernel::faults::disk_writes::{NO_ROOM, WAITS};

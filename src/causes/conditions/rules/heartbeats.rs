@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Applied, Cluster, targets_of};
+use crate::causes::conditions::cluster_state::{Applied, Cluster};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::impairment::targets_of;
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
 use crate::sim::{
     Address, Awaited, DecisionKind, EventKind, FaultId, FaultPrimitive, MessageSummary, Record,

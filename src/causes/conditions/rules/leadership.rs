@@ -1,41 +1,29 @@
 //! Detects elections, and leaders that are impaired, deposed or replaced.
 //!
-//! "Leader" includes a primary, and an *epoch* is a term, ballot or view. A leader is *deposed* if
-//! it still considers itself leader after another node has been elected in a later epoch. An
-//! impairment is *unnoticed* while the node's heartbeats still arrive and nothing *challenges* it,
-//! by starting an election or suspecting it.
-//!
-//! The rule logs these conditions:
+//! "Leader" includes a primary, and an *epoch* is a term, ballot or view. The rule logs these
+//! conditions:
 //!
 //! * `Elected` and `VoteAfterDiskLoss`, when a node becomes leader.
 //! * `AwaitingDetection`, when a node crashes and the protocol must wait to notice.
 //! * `RoleImpaired`, while the leader, coordinator or lock service is impaired.
-//! * `HeartbeatsArrive`, for each heartbeat that hides an impairment. These are logged as
-//!   `UNNOTICED`, and amended to `NOTICED_LATER` if a challenge follows.
-//! * `DeposedLeader`, when a client gets a result from a deposed leader.
+//! * `HeartbeatsArrive`, for each heartbeat that hides an impairment (see `hidden_impairments`).
+//! * `DeposedLeader`, when a client gets a result from a node that still considers itself leader,
+//!   although another has been elected in a later epoch.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
+use super::hidden_impairments::HiddenImpairments;
 use super::vote_tally::VoteTally;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Cluster, Impairment, Tenure};
+use crate::causes::conditions::cluster_state::{Cluster, Tenure};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::trace::index::first_cause;
-use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
 use crate::sim::client::ANSWER;
 use crate::sim::collections::SmallMap;
-use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Instant, MessageClass, MessageSummary, Outcome,
-    ProtocolEvent, Record, Role, Span,
-};
-
-/// If a leader stays impaired this long without an election, its heartbeats are reported as hiding
-/// the fault.
-const FAILOVER_MAX: Span = Span::millis(500);
-const UNNOTICED: ConditionKind = ConditionKind::HeartbeatsArrive { is_temporary: false };
-const NOTICED_LATER: ConditionKind = ConditionKind::HeartbeatsArrive { is_temporary: true };
+use crate::sim::{Address, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Record, Role};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Vote {
@@ -56,13 +44,7 @@ pub(super) struct Leadership {
     /// The responses that deposed leaders have sent, keyed by the record of the send, and then by
     /// that of the delivery.
     deposed_responses: BTreeMap<EventId, Fact>,
-
-    /// The nodes that some failure detector has suspected.
-    suspected: BTreeSet<Address>,
-    /// Time since which the leader has been impaired without any node starting an election.
-    unchallenged_since: Option<Instant>,
-    /// What has been logged about the heartbeats of nodes that are still impaired.
-    unnoticed: BTreeSet<Fact>,
+    hidden_impairments: HiddenImpairments,
     impaired_roles: OpenStates,
 }
 
@@ -84,17 +66,14 @@ impl Rule for Leadership {
                 self.on_crash(observation, node, log);
             }
             (EventKind::Noted(ProtocolEvent::Suspects(suspect)), _) => {
-                self.on_suspicion(cluster, *suspect, log);
+                self.hidden_impairments.on_suspicion(cluster, *suspect, log);
             }
             // A crash has lost at least one disk write.
             (EventKind::Forgot { writes: 1.. }, Some(node)) => {
                 self.lost_disk.insert(node);
             }
             (EventKind::Delivered { from, detail }, _) => {
-                if let Some(fact) = self.unnoticed_impairment(observation, *from, detail) {
-                    self.unnoticed.insert(fact.clone());
-                    log.add_event(fact, record);
-                }
+                self.hidden_impairments.on_delivery(observation, *from, detail, log);
             }
             _ => {}
         }
@@ -115,7 +94,7 @@ impl Leadership {
         let Some(tenure) = cluster.tenure(node) else { return };
         // A candidate that cannot reach a quorum is no threat to the leader.
         if tenure.role == Role::Candidate && cluster.has_quorum(node) {
-            self.note_challenge(log);
+            self.hidden_impairments.on_election(log);
         }
         let is_leader_or_primary = tenure.role.is_alone();
         if !is_leader_or_primary {
@@ -132,7 +111,7 @@ impl Leadership {
         if is_resuming && !self.tally.has_votes(node) {
             return;
         }
-        self.note_challenge(log);
+        self.hidden_impairments.on_election(log);
         self.log_election(observation, tenure, predecessor, log);
     }
 
@@ -193,70 +172,15 @@ impl Leadership {
         }
     }
 
-    fn on_suspicion(&mut self, cluster: &Cluster, suspect: Address, log: &mut ConditionLog) {
-        self.suspected.insert(suspect);
-        // In Raft and Paxos a suspicion is no challenge yet, because the campaign that follows may
-        // come to nothing.
-        if cluster.leader.is_some() && !cluster.protocol.has_views {
-            return;
-        }
-        for fact in self.unnoticed.extract_if(.., |fact| fact.node == Some(suspect)) {
-            log.amend(&fact, NOTICED_LATER);
-        }
-        self.unchallenged_since = None;
-    }
-
-    /// Notes that the leader's heartbeats no longer keep it in office: amends what was logged as
-    /// unnoticed, and stops timing how long the leader goes unchallenged.
-    fn note_challenge(&mut self, log: &mut ConditionLog) {
-        self.unchallenged_since = None;
-        for fact in std::mem::take(&mut self.unnoticed) {
-            log.amend(&fact, NOTICED_LATER);
-        }
-    }
-
-    /// Returns a fact if `message`, which has just been delivered, hides that its sender is
-    /// impaired.
-    fn unnoticed_impairment(
-        &self,
-        observation: &Observation<'_>,
-        sender: Address,
-        message: &MessageSummary,
-    ) -> Option<Fact> {
-        let Observation { record, cluster, .. } = *observation;
-        // Without a leader, a heartbeat hides a gray failure until some node suspects its sender.
-        let Some(leader) = cluster.leader else {
-            let hides_gray_failure = matches!(record.who, Some(Address::Node(_)))
-                && cluster.impairment(sender) == Some(Impairment::Gray)
-                && !self.suspected.contains(&sender)
-                && MessageFacts::of(message, None).purpose == Purpose::Heartbeat;
-            return hides_gray_failure
-                .then(|| Fact::at_node(sender, UNNOTICED).labelled(message.kind.name));
-        };
-
-        // A primary with views sends no heartbeats. Its backups watch for progress instead.
-        let is_sign_of_life =
-            message.kind.nature == MessageClass::Probe || cluster.protocol.has_views;
-        let is_from_leader = leader.node == sender && leader.role.is_alone();
-        let is_failover_overdue = record.at > self.unchallenged_since? + FAILOVER_MAX;
-        (is_sign_of_life && is_from_leader && is_failover_overdue)
-            .then(|| Fact::at_node(sender, UNNOTICED).caused_by(cluster.worst_fault_at(sender)))
-    }
-
     fn update_impaired_roles(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
         let Observation { record, cluster, .. } = *observation;
-        // Forget the nodes that have recovered, so that they stay logged as unnoticed. Those that
-        // have crashed or stepped down are still impaired, and are amended below.
-        self.unnoticed
-            .retain(|fact| fact.node.is_some_and(|node| cluster.impairment(node).is_some()));
+        self.hidden_impairments.forget_recovered(cluster);
 
         let facts = self.find_impaired_roles(cluster);
-        // If the impaired leader has gone, treat that as a challenge. If there is a new impairment,
-        // start timing how long it goes unchallenged.
-        if facts.is_empty() && self.unchallenged_since.is_some() {
-            self.note_challenge(log);
+        if facts.is_empty() {
+            self.hidden_impairments.on_no_impaired_leader(log);
         } else if facts.iter().any(|fact| !self.impaired_roles.contains_key(fact)) {
-            self.unchallenged_since = Some(record.at);
+            self.hidden_impairments.on_leader_impaired(record.at);
         }
         log.set_open_states(&mut self.impaired_roles, facts, record);
     }

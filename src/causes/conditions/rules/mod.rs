@@ -9,6 +9,7 @@ mod client_requests;
 mod decisions;
 mod fault_effects;
 mod heartbeats;
+mod hidden_impairments;
 mod late_writes;
 mod leadership;
 pub(super) mod membership_change_errors;

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Cluster, Impairment};
+use crate::causes::conditions::cluster_state::Cluster;
 use crate::causes::conditions::condition_kind::{
     ConditionKind, Importance, Relevance, both, liveness, safety,
 };
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::impairment::Impairment;
 use crate::oracles::{Finding, Severity, Signal, Subject};
 use crate::sim::{Address, EventKind, ProtocolEvent};
 

@@ -11,9 +11,10 @@ use std::collections::BTreeSet;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Applied, Cluster, Electorate, Impairment};
+use crate::causes::conditions::cluster_state::{Applied, Cluster, Electorate};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
+use crate::causes::conditions::impairment::Impairment;
 use crate::lab::scenario::TimeoutReaction;
 use crate::sim::{Address, EventKind, FaultPrimitive, ProtocolEvent, Rate, Role};
 
@@ -216,14 +217,19 @@ impl<'a> Connectivity<'a> {
     }
 
     /// Returns whether `node` is a reachable voter whose impairment slows down or corrupts a quorum
-    /// that includes it. Impairments are ordered most severe first, and those before `Byzantine`
-    /// make a node unavailable instead.
+    /// that includes it.
     fn weakens_quorum(&self, impairment: Impairment, node: Address) -> bool {
-        // A gray failure drops only client requests. It counts in BFT protocols with rotating
-        // leaders, because a replica there acts only on the requests that it has received itself.
-        let mildest =
-            if self.cluster.protocol.has_views { Impairment::Gray } else { Impairment::SlowLinks };
-        (Impairment::Byzantine..=mildest).contains(&impairment) && self.reachable.contains(&node)
+        use Impairment as I;
+        let affects_votes = match impairment {
+            I::Byzantine | I::Slow | I::SlowDisk | I::LosesMessages | I::SlowLinks => true,
+            // A gray failure drops only client requests. It counts in BFT protocols with rotating
+            // leaders, because a replica there acts only on the requests that it has received
+            // itself.
+            I::Gray => self.cluster.protocol.has_views,
+            // The others make a node unavailable instead.
+            _ => false,
+        };
+        affects_votes && self.reachable.contains(&node)
     }
 }
 

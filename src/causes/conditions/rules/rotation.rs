@@ -4,22 +4,31 @@
 //! An instance is out of rotation while a caller suspects it. A *monitor* only reports an instance
 //! as unhealthy, and does not take it out.
 //!
-//! Each period in rotation has a `Stay`, which says whether it covered the whole impairment. That
-//! is known only at its end, so one that begins with the impairment is logged as `Throughout`, and
-//! corrected by `amend_stays`.
+//! The explanation also says for how much of its impairment an instance stayed in rotation, which
+//! is its [`Stay`]. Suppose that n3 becomes slow at 2 s, and is taken out at 5 s while still slow.
+//! At 2 s the rule cannot know what will happen, so it logs `Stay::Throughout`. At 5 s it corrects
+//! that to `Stay::UntilRemoved`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Cluster, Impairment};
+use crate::causes::conditions::cluster_state::Cluster;
 use crate::causes::conditions::condition_kind::{ConditionKind, Stay};
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
+use crate::causes::conditions::impairment::Impairment;
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
 use crate::sim::{
     Address, CallEvent, ClientReport, EventKind, ProbeFailure, ProbeKind, ProtocolEvent, Record,
 };
+
+/// A monitor's current report that an instance is unhealthy.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct UnhealthyReport {
+    instance: Address,
+    monitor: Address,
+}
 
 #[derive(Debug)]
 pub(super) struct Rotation {
@@ -28,10 +37,10 @@ pub(super) struct Rotation {
     removed: BTreeSet<Address>,
     /// Why each instance last failed its health check.
     failed_checks: BTreeMap<Address, ProbeFailure>,
-    /// Each instance that a monitor reports as unhealthy, with that monitor.
-    reported: BTreeSet<(Address, Address)>,
-    /// The impairments as of the previous change.
-    impairments: BTreeMap<Address, Impairment>,
+    reports: BTreeSet<UnhealthyReport>,
+    /// Each instance's impairment as of the previous update, to tell when a new one begins.
+    previous_impairments: BTreeMap<Address, Impairment>,
+    /// The conditions that this rule has logged, and that still hold.
     open: OpenStates,
 }
 
@@ -43,9 +52,10 @@ impl Rule for Rotation {
             return;
         }
         let facts = self.facts(cluster);
-        self.amend_stays(&facts, cluster, log);
+        // Correct the states that are about to end first, because `set_open_states` forgets them.
+        self.correct_stays(&facts, cluster, log);
         log.set_open_states(&mut self.open, facts, record);
-        self.impairments = cluster
+        self.previous_impairments = cluster
             .nodes
             .iter()
             .filter_map(|&node| Some((node, cluster.impairment(node)?)))
@@ -59,8 +69,8 @@ impl Rotation {
             graph: scenario.service_graph()?,
             removed: BTreeSet::new(),
             failed_checks: BTreeMap::new(),
-            reported: BTreeSet::new(),
-            impairments: BTreeMap::new(),
+            reports: BTreeSet::new(),
+            previous_impairments: BTreeMap::new(),
             open: OpenStates::new(),
         })
     }
@@ -73,14 +83,18 @@ impl Rotation {
             EventKind::Noted(ProtocolEvent::Suspects(instance))
             | EventKind::Client(ClientReport::Judged { node: instance, healthy: false, .. }) => {
                 match source {
-                    Address::Monitor(_) => self.reported.insert((instance, source)),
+                    Address::Monitor(_) => {
+                        self.reports.insert(UnhealthyReport { instance, monitor: source })
+                    }
                     _ => self.removed.insert(instance),
                 }
             }
             EventKind::Noted(ProtocolEvent::Trusts(instance))
             | EventKind::Client(ClientReport::Judged { node: instance, healthy: true, .. }) => {
                 match source {
-                    Address::Monitor(_) => self.reported.remove(&(instance, source)),
+                    Address::Monitor(_) => {
+                        self.reports.remove(&UnhealthyReport { instance, monitor: source })
+                    }
                     _ => self.removed.remove(&instance),
                 }
             }
@@ -113,36 +127,42 @@ impl Rotation {
             {
                 // The service has a healthy instance that could have taken the traffic.
                 facts.push(self.in_rotation(node, impairment));
-                for (_, monitor) in self.reported.iter().filter(|(instance, _)| *instance == node) {
-                    facts.push(Fact::between(node, *monitor, ConditionKind::ReportedInRotation));
+                for report in self.reports.iter().filter(|report| report.instance == node) {
+                    facts.push(Fact::between(
+                        node,
+                        report.monitor,
+                        ConditionKind::ReportedInRotation,
+                    ));
                 }
             }
         }
         facts
     }
 
-    /// Returns the fact that an impaired instance is in rotation. Its stay is `Throughout` if that
-    /// has been so since the impairment began, and otherwise `Partly`.
+    /// Returns the fact that an impaired instance is in rotation now.
     fn in_rotation(&self, node: Address, impairment: Impairment) -> Fact {
-        let throughout =
-            Fact::at_node(node, ConditionKind::InRotation(impairment, Stay::Throughout));
-        let is_newly_impaired = self.impairments.get(&node) != Some(&impairment);
-        if is_newly_impaired || self.open.contains_key(&throughout) {
-            throughout
+        let with_stay = |stay| Fact::at_node(node, ConditionKind::InRotation(impairment, stay));
+        let is_newly_impaired = self.previous_impairments.get(&node) != Some(&impairment);
+        if is_newly_impaired || self.open.contains_key(&with_stay(Stay::Throughout)) {
+            with_stay(Stay::Throughout)
         } else {
-            Fact::at_node(node, ConditionKind::InRotation(impairment, Stay::Partly))
+            // The impairment began earlier. For example, the instance was taken out and is back.
+            with_stay(Stay::Partly)
         }
     }
 
-    /// Corrects the `Stay` of each `InRotation` state that is about to end, because it is not among
-    /// `facts`, although its instance is still impaired.
-    fn amend_stays(&self, facts: &[Fact], cluster: &Cluster, log: &mut ConditionLog) {
+    /// Corrects each `Stay::Throughout` that ends before its impairment does. `current_facts` are
+    /// the conditions that hold now.
+    fn correct_stays(&self, current_facts: &[Fact], cluster: &Cluster, log: &mut ConditionLog) {
         for (fact, index) in &self.open {
-            if let ConditionKind::InRotation(impairment, Stay::Throughout) = fact.kind
-                && let Some(node) = fact.node
-                && cluster.impairment(node) == Some(impairment)
-                && !facts.contains(fact)
-            {
+            let ConditionKind::InRotation(impairment, Stay::Throughout) = fact.kind else {
+                continue;
+            };
+            let Some(node) = fact.node else { continue };
+            let is_ending = !current_facts.contains(fact);
+            let is_still_impaired = cluster.impairment(node) == Some(impairment);
+            if is_ending && is_still_impaired {
+                // Either the instance was taken out, or its service has no healthy instance left.
                 let is_removed = self.removed.contains(&node);
                 let stay = if is_removed { Stay::UntilRemoved } else { Stay::Partly };
                 log.amend_state(*index, ConditionKind::InRotation(impairment, stay));

@@ -18,9 +18,9 @@ use super::Rule;
 use super::overload::TrafficMeter;
 use super::pool_waits::PoolWaits;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
@@ -51,7 +51,7 @@ pub(super) struct Services {
     added: BTreeSet<Address>,
     /// The events that callers were handling when a call failed without any instance accepting it.
     /// Retrying such a call repeats no work.
-    turned_away: BTreeSet<EventId>,
+    unaccepted_calls: BTreeSet<EventId>,
 }
 
 impl Rule for Services {
@@ -79,7 +79,7 @@ impl Services {
             pools: PoolWaits::default(),
             starting: SmallMap::new(),
             added: BTreeSet::new(),
-            turned_away: BTreeSet::new(),
+            unaccepted_calls: BTreeSet::new(),
         })
     }
 
@@ -243,9 +243,9 @@ impl Services {
         }
 
         // Remember the calls that no instance accepted, so that `on_retry` ignores their retries.
-        let is_turned_away = reason == CallFailure::Refused || !reason.is_sent();
-        if is_turned_away && let Some(handler) = first_cause(record) {
-            self.turned_away.insert(handler);
+        let is_unaccepted = reason == CallFailure::Refused || !reason.is_sent();
+        if is_unaccepted && let Some(handler) = first_cause(record) {
+            self.unaccepted_calls.insert(handler);
         }
     }
 
@@ -267,15 +267,21 @@ impl Services {
 
         // Say why the callee did not respond: it waits for a call of its own, or it has a queue.
         if is_healthy && let Some(inner) = self.calls.blocking_call(callee, timeout, record.at) {
-            if self.uses_dependency_timeout(call) && self.uses_dependency_timeout(inner) {
-                let kind = ConditionKind::StillWaiting {
-                    caller_timeout: timeout,
-                    callee_timeout: inner.timeout,
-                };
-                log.add_event(Fact::between(callee, inner.callee, kind), record);
-            }
+            self.log_still_waiting(record, call, inner, log);
         } else if caller != callee && !is_partitioned {
             self.log_queueing(observation, callee, log);
+        }
+    }
+
+    /// Logs that `outer` timed out while its callee was waiting for `inner`. For example, web gives
+    /// up on api after 1 s, while api waits up to 3 s for db.
+    fn log_still_waiting(&self, record: &Record, outer: Call, inner: Call, log: &mut ConditionLog) {
+        if self.uses_dependency_timeout(outer) && self.uses_dependency_timeout(inner) {
+            let kind = ConditionKind::StillWaiting {
+                caller_timeout: outer.timeout,
+                callee_timeout: inner.timeout,
+            };
+            log.add_event(Fact::between(outer.callee, inner.callee, kind), record);
         }
     }
 
@@ -315,8 +321,8 @@ impl Services {
     /// Logs a retry if it repeats work while its service already sends far more calls than normal.
     fn on_retry(&mut self, record: &Record, caller: Address, log: &mut ConditionLog) {
         if let Some(handler) = first_cause(record) {
-            let was_turned_away = self.turned_away.remove(&handler);
-            if was_turned_away {
+            let was_unaccepted = self.unaccepted_calls.remove(&handler);
+            if was_unaccepted {
                 return;
             }
         }

@@ -3,9 +3,9 @@
 use std::ops::ControlFlow;
 
 use super::*;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::{ConditionKind, Stay};
 use crate::causes::conditions::condition_log::Condition;
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::lab::{Trial, read_scenario};
 use crate::sim::{Address, Instant, TraceLevel};

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::trace::index::{first_cause, noise};
 use crate::lab::Scenario;
 use crate::sim::{

@@ -7,8 +7,8 @@
 use itertools::Itertools;
 
 use super::{Narrator, SentenceContext, SentenceWriter, impairment_phrase};
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::causes::conditions::impairment::Impairment;
 use crate::english::{self, agree};
 use crate::lab::scenario::{QuorumRule, TimeoutReaction};
 use crate::sim::{Address, Role};

@@ -9,8 +9,8 @@
 use std::collections::BTreeSet;
 
 use super::{LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase};
-use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::{ConditionKind, Stay};
+use crate::causes::conditions::impairment::Impairment;
 use crate::causes::conditions::step::Step;
 use crate::english;
 use crate::lab::text::service_explanations::Edge;
