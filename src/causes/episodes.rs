@@ -230,11 +230,12 @@ fn best_containment<'a>(
     let first_effect = *index.effects.get(&fault)?;
     let deadline = session.record(first_effect)?.at + containment::LOOK_AHEAD;
     // A direct cause is the fault's first effect, or a record that injects, applies or heals the
-    // fault (`Index::levers`). Never count a clock fault's record, because the trace lists it as a
+    // fault. Never count a clock fault's record, because the trace lists it as a
     // cause of every event on the affected node.
     let is_direct_cause = |id: EventId| {
         id == first_effect
-            || (index.levers.get(&id) == Some(&fault) && !containment::is_clock_fault(session, id))
+            || (index.fault_records().get(&id) == Some(&fault)
+                && !containment::is_clock_fault(session, id))
     };
 
     let mut candidates = Vec::new();

@@ -82,8 +82,9 @@ impl CauseAnalysis {
         let period = self.period_of(omission);
         let amount = rerun.amount(harm, period);
 
-        // In a swapped rerun, faults hit another node. If only a few of many slow requests failed
-        // in the original run, none may fail there by chance, so also estimate the failures.
+        // In a swapped rerun, the faults hit another node. Suppose that 2 of 100 slow requests
+        // failed in the original run. On another node none may fail, just by chance. So if 100 are
+        // slow there too, count at least 2 as failed.
         let is_swapped = matches!(omission, Omission::Swapped(..));
         if is_swapped && matches!(harm, Harm::Failed | Harm::Unanswered) {
             let failed = original.measurements.harm.amount(harm, period);
@@ -122,13 +123,25 @@ impl CauseAnalysis {
             causes = recent_causes;
         }
 
-        // A fault may seem necessary only because it changed which node leads. Drop it if the error
-        // recurs without it once the other faults hit the same roles as before. Keep the last
-        // cause.
+        self.remove_coincidences(&mut causes, original)?;
+        Ok(Some(causes))
+    }
+
+    /// Removes the causes of an internal error that only changed which node leads. For example,
+    /// without F1 another node leads, and so F2 hits a mere follower. F1 is no cause if the error
+    /// recurs once F2 is moved to that leader. The last remaining cause is always kept.
+    fn remove_coincidences(
+        &self,
+        causes: &mut Causes,
+        original: &OriginalRun,
+    ) -> Result<(), Omission> {
         for fault in causes.clone().into_keys() {
             let seems_necessary = self.match_without(&[fault].into()) == Ok(Shows::Nothing);
+            if !seems_necessary {
+                continue;
+            }
             for omission in self.retargeted_reruns(original, fault) {
-                if causes.len() <= 1 || !seems_necessary {
+                if causes.len() <= 1 {
                     break;
                 }
                 let Some(result) = self.result_of(&omission) else { return Err(omission) };
@@ -137,7 +150,7 @@ impl CauseAnalysis {
                 }
             }
         }
-        Ok(Some(causes))
+        Ok(())
     }
 
     fn test_suspects(&self, suspects: &[Suspect]) -> Result<Option<Causes>, Omission> {

@@ -115,8 +115,8 @@ impl FailureWindow {
     }
 
     /// Moves the cutoff so that the run's first fault, which began at `onset`, can be a cause if
-    /// over three quarters of the harm came after it. A few failures of a rare kind of request can
-    /// begin an episode long before the fault.
+    /// over three quarters of the harm came after it. For example, 2 requests fail by chance at
+    /// 1 s and begin the episode, and then a crash at 5 s fails 300 more.
     pub fn include_first_fault(&mut self, original: &HarmLog, onset: Instant) {
         let Some(harm) = self.request_harm() else { return };
         let before_fault = Period { start: self.period.start, end: onset };

@@ -1,13 +1,15 @@
 //! Decides what each fault is to blame for, from the reruns without it.
 //!
-//! A fault caused an effect, such as failed requests, if the effect *drops* in the rerun without the
-//! fault. With several faults, that can be a coincidence. A drop is *sure* only if it also holds a
-//! little later, when the other faults follow a change of leader, and with other seeds. Each period
-//! between two changes of the faults is tested separately.
+//! A fault caused an effect, such as failed requests, if the effect drops in the rerun without the
+//! fault. With several faults, that can be a coincidence: without F1, another node may lead, so
+//! that F2 crashes a mere follower. A drop is therefore *sure* only if it also holds:
 //!
-//! `compare` returns a list of `Amounts` (the effect in the run and in a rerun), with one entry per
-//! period and a last one for the whole run. The `is_sure` lists have the same layout. They start
-//! with the drops in the plain rerun, and each further rerun can only clear entries.
+//! 1. a little later in the run,
+//! 2. when the other faults are moved to the rerun's leader, and
+//! 3. with other seeds.
+//!
+//! The start and end of each fault divide the run into periods. Each period is tested separately,
+//! and so is the whole run.
 
 use std::collections::BTreeMap;
 use std::iter::zip;
@@ -30,7 +32,7 @@ const OTHER_SEEDS: u64 = 2;
 /// returns it as `Err`.
 pub(super) struct Evaluator<'a> {
     pub question: &'a Question,
-    /// The time at which a drop must still hold.
+    /// A time at or a little after the present, at which a drop must still hold.
     pub horizon: Instant,
     /// The run's inputs, with targets such as "the leader" replaced by nodes.
     pub inputs: &'a [TimedInput],
@@ -70,7 +72,8 @@ impl Evaluator<'_> {
         Ok(measures_all)
     }
 
-    /// Lists the periods whose harm needs some fault, but no particular one.
+    /// Lists the periods whose harm needs some fault, but no particular one. For example, three of
+    /// three replicas crash, and any two of those crashes would lose the quorum.
     fn overdetermined_periods(&self) -> Result<Vec<Bar>, Variation> {
         let mut overdetermined = Vec::new();
         for &effect in &self.question.effects {
@@ -123,19 +126,21 @@ impl Evaluator<'_> {
     /// Returns the fault's blame as if `effect` were the only one.
     fn blame_for(&self, effect: Effect, fault: FaultId) -> Result<Blame, Variation> {
         let ledgers = self.ledgers(Variation::without([fault]))?;
-        let periods = compare(self.question, effect, ledgers);
-        // Whether the drop is sure, for each entry of `periods`.
-        let mut is_sure: Vec<bool> = periods.iter().map(|amounts| amounts.is_better()).collect();
+        // One entry for each period, and a last one for the whole run.
+        let amounts = compare(self.question, effect, ledgers);
+        // Whether the drop is sure, for each entry of `amounts`. Each check below can only change
+        // entries to false.
+        let mut is_sure: Vec<bool> = amounts.iter().map(|entry| entry.is_better()).collect();
 
         // A single fault cannot shift the timing or the target of another, so skip the checks.
         if self.question.all_faults.len() <= 1 {
-            return Ok(self.classify(effect, ledgers, periods, is_sure));
+            return Ok(self.classify(effect, ledgers, &Drops::of(amounts, is_sure)));
         }
 
         // Check that the drops still hold a little later, at the horizon.
         self.confirm(effect, &mut is_sure, Variation::without([fault]))?;
         if !is_sure.contains(&true) {
-            return Ok(self.classify(effect, ledgers, periods, is_sure));
+            return Ok(self.classify(effect, ledgers, &Drops::of(amounts, is_sure)));
         }
 
         // Check that they hold when the other faults move to the rerun's leader.
@@ -153,7 +158,7 @@ impl Evaluator<'_> {
             let reseeded = Variation { seed: Some(seed), ..Variation::without([fault]) };
             self.confirm(effect, &mut is_sure, reseeded)?;
         }
-        Ok(self.classify(effect, ledgers, periods, is_sure))
+        Ok(self.classify(effect, ledgers, &Drops::of(amounts, is_sure)))
     }
 
     /// Clears `is_sure` for each period in which the rerun has no drop, counted up to the horizon.
@@ -211,53 +216,28 @@ impl Evaluator<'_> {
         Ok(has_held)
     }
 
-    /// Turns the drops of `effect` without a fault into a blame. The last entries of `periods` and
-    /// `is_sure` are about the whole run.
-    fn classify(
-        &self,
-        effect: Effect,
-        ledgers: Ledgers<'_>,
-        mut periods: Vec<Amounts>,
-        mut is_sure: Vec<bool>,
-    ) -> Blame {
-        let is_eliminated =
-            zip(&periods, &is_sure).any(|(amounts, is_sure)| *is_sure && amounts.rerun == 0);
-        let whole_run = periods.pop().unwrap_or_default();
-        let is_whole_run_sure = is_sure.pop() == Some(true);
-
-        let mut sure_drop = 0;
-        let mut has_doubtful_drop = false;
-        for (amounts, is_sure) in zip(periods, is_sure) {
-            if is_sure {
-                sure_drop += amounts.reduction();
-            } else if is_notable_drop(amounts) {
-                has_doubtful_drop = true;
-            }
-        }
-        if sure_drop == 0 && !is_whole_run_sure {
-            let is_unclear = has_doubtful_drop || whole_run.has_dropped();
+    /// Turns the drops of `effect` without a fault into a blame.
+    fn classify(&self, effect: Effect, ledgers: Ledgers<'_>, drops: &Drops) -> Blame {
+        use RequestHarm::{Corrupt, Failed, Partial, Slow, Stale};
+        if drops.sure_total == 0 && !drops.is_whole_run_sure {
+            let is_unclear = drops.has_doubtful_period || drops.whole_run.has_dropped();
             return if is_unclear { Blame::Unclear } else { Blame::NotACause };
         }
 
-        // Report the drop that the user can see. If some periods are in doubt, only the drops in
-        // the sure ones count as confirmed.
-        let drop = self.displayed_drop(effect, ledgers);
-        let sure = if has_doubtful_drop && sure_drop > 0 { sure_drop.min(drop) } else { drop };
-        let share = Share { effect, reduction: drop, confirmed_reduction: sure };
+        // Report the drop that the user can see.
+        let reduction = self.displayed_drop(effect, ledgers);
+        if reduction == 0 {
+            return Blame::Mixed;
+        }
+        // Suppose that 100 fewer requests fail in one period, but only 10 fewer in the whole run.
+        // Most of the harm has then only moved to another period.
+        let has_moved = reduction * 2 < drops.sure_total && !drops.whole_run.has_dropped();
+        let share = Share { effect, reduction, confirmed_reduction: drops.confirmed(reduction) };
         match effect {
-            _ if drop == 0 => Blame::Mixed,
-            // The total drops by less than half of what the periods do: most of the harm only moves
-            // to another period.
-            Effect::Requests(RequestHarm::Failed | RequestHarm::Partial | RequestHarm::Slow)
-                if drop * 2 < sure_drop && !whole_run.has_dropped() =>
-            {
-                Blame::Mixed
-            }
+            Effect::Requests(Failed | Partial | Slow) if has_moved => Blame::Mixed,
             // Even one wrong read violates safety. Unless the rerun has none in some period, the
             // fault only made the violation worse.
-            Effect::Requests(RequestHarm::Corrupt | RequestHarm::Stale) if !is_eliminated => {
-                Blame::Worsened(share)
-            }
+            Effect::Requests(Corrupt | Stale) if !drops.is_eliminated => Blame::Worsened(share),
             _ => Blame::Caused(vec![share]),
         }
     }
@@ -280,6 +260,49 @@ impl Evaluator<'_> {
 
     fn ledger(&self, variation: Variation) -> Result<&Ledger, Variation> {
         self.reruns.get(&variation).map(|rerun| &rerun.ledger).ok_or(variation)
+    }
+}
+
+/// How much an effect drops without one fault, and how much of that is sure.
+struct Drops {
+    /// The sum of the sure drops in the separate periods.
+    sure_total: u64,
+    /// Whether some period has a notable drop that is not sure.
+    has_doubtful_period: bool,
+    /// Whether a sure drop goes all the way to zero, in some period or in the whole run.
+    is_eliminated: bool,
+    whole_run: Amounts,
+    is_whole_run_sure: bool,
+}
+
+impl Drops {
+    /// Both lists have an entry for each period, and a last one for the whole run.
+    fn of(mut amounts: Vec<Amounts>, mut is_sure: Vec<bool>) -> Drops {
+        let is_eliminated =
+            zip(&amounts, &is_sure).any(|(entry, is_sure)| *is_sure && entry.rerun == 0);
+        let whole_run = amounts.pop().unwrap_or_default();
+        let is_whole_run_sure = is_sure.pop() == Some(true);
+
+        let mut sure_total = 0;
+        let mut has_doubtful_period = false;
+        for (period, is_sure) in zip(amounts, is_sure) {
+            if is_sure {
+                sure_total += period.reduction();
+            } else if is_notable_drop(period) {
+                has_doubtful_period = true;
+            }
+        }
+        Drops { sure_total, has_doubtful_period, is_eliminated, whole_run, is_whole_run_sure }
+    }
+
+    /// Returns how much of `reduction` counts as confirmed. If only some periods are sure, that is
+    /// at most the drop in those.
+    fn confirmed(&self, reduction: u64) -> u64 {
+        if self.has_doubtful_period && self.sure_total > 0 {
+            self.sure_total.min(reduction)
+        } else {
+            reduction
+        }
     }
 }
 

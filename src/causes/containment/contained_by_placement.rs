@@ -4,7 +4,7 @@
 //! and a rerun in which the fault affects a majority shows that placement was the reason.
 
 use super::ContainmentEvent;
-use crate::causes::trace::index::{Index, Memory, lever_of};
+use crate::causes::trace::index::{Index, Memory, applied_primitive};
 use crate::english;
 use crate::sim::{
     Address, ClientReport, Domain, EventId, EventKind, FaultId, Input, NodeSelector, Record,
@@ -44,11 +44,11 @@ fn placement_containment(
     nodes: u16,
 ) -> Option<ContainmentEvent> {
     // Find the record at which the fault was first applied (`Pulled`). Its primitive, which
-    // `lever_of` returns, lists the nodes that the domain resolved to.
+    // `applied_primitive` returns, lists the nodes that the domain resolved to.
     let application = trace.pulled().into_iter().find(
         |record| matches!(record.what, EventKind::Pulled { fault: applied, .. } if applied == fault),
     )?;
-    let (selector, _) = lever_of(application)?.groups();
+    let (selector, _) = applied_primitive(application)?.groups();
     let targets = selector.members();
     if targets.is_empty() || targets.len() >= majority(nodes) {
         return None;

@@ -8,13 +8,14 @@
 //! has no trace event is only *presumed*, and is reported only if that rerun confirms it.
 
 pub(crate) mod contained_by_placement;
+mod fault_set;
 mod search;
 
 pub(super) use search::{SearchScope, find};
 
 use super::chain::Containment;
 use super::counterfactual::rerun::Question;
-use super::trace::index::{Index, Memory, lever_of};
+use super::trace::index::{Index, Memory, applied_primitive};
 use crate::mechanisms;
 use crate::sim::{EventId, FaultId, FaultPrimitive, Span};
 
@@ -57,11 +58,13 @@ impl ContainmentEvent {
     /// Returns the rerun that tests whether this mechanism prevented a failure, if there is one.
     pub fn confirming_rerun(&self) -> Option<Question> {
         // If a fault switched the mechanism on, omit that fault to keep the mechanism off.
+        // `Question::Rest` reruns to the end without it, to see which failures there are.
         if let Some(fault) = self.enabled_by {
             return Some(Question::Rest([fault].into()));
         }
         match self.containment.by {
-            // Placement has no switch. Undo it by letting the fault hit a majority.
+            // These spread the nodes over zones or software versions, so that one fault hits only a
+            // minority. They have no switch, so undo them by letting the fault hit a majority.
             "anti-affinity" | "staggered versions" => {
                 self.faults.first().map(|fault| Question::Majority(*fault))
             }
@@ -77,7 +80,8 @@ impl ContainmentEvent {
 }
 
 /// Merges the containment events of each mechanism into one, keeping the earliest and summing the
-/// counts.
+/// counts. Events that need different reruns to confirm them stay separate, such as anti-affinity
+/// that contained two different faults.
 pub(super) fn merge_by_mechanism<'a>(
     events: impl Iterator<Item = &'a ContainmentEvent>,
 ) -> Vec<ContainmentEvent> {
@@ -107,10 +111,10 @@ pub(super) fn is_always_on(mechanism: &str) -> bool {
 
 /// Returns the first trace record that injects, applies or heals one of `faults`.
 pub(super) fn first_fault_record(index: &Index, faults: &[FaultId]) -> Option<EventId> {
-    index.levers.iter().find(|(_, fault)| faults.contains(fault)).map(|(id, _)| *id)
+    index.fault_records().iter().find(|(_, fault)| faults.contains(fault)).map(|(id, _)| *id)
 }
 
 /// Returns whether the record `id` applies a fault to a clock.
 pub(super) fn is_clock_fault(trace: &dyn Memory, id: EventId) -> bool {
-    matches!(trace.record(id).and_then(lever_of), Some(FaultPrimitive::Clock { .. }))
+    matches!(trace.record(id).and_then(applied_primitive), Some(FaultPrimitive::Clock { .. }))
 }

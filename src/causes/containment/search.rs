@@ -19,10 +19,11 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 
+use super::fault_set::FaultSet;
 use super::{ContainmentEvent, QUORUM, is_clock_fault};
 use crate::causes::conditions::condition_log::Condition;
 use crate::causes::counterfactual::rerun::GRACE;
-use crate::causes::trace::index::{Index, Memory, lever_of};
+use crate::causes::trace::index::{Index, Memory, applied_primitive};
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::scenario::message_facts::MessageFacts;
 use crate::lab::text::fault_descriptions;
@@ -41,11 +42,6 @@ use crate::sim::{
 const ROUND_DURATION: Span = Span::millis(100);
 /// Name of the client's per-attempt timeout.
 const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
-/// Maximum number of faults tracked: one per bit of `FaultSet`.
-const FAULTS_MAX: usize = 64;
-
-/// A bit set of faults. Bit `i` stands for `suspects[i]`.
-type FaultSet = u64;
 
 /// The faults and the part of the trace that a search covers.
 #[derive(Clone, Copy)]
@@ -117,7 +113,7 @@ pub(in crate::causes) fn find(
     let mut search = ContainmentSearch {
         trace,
         index,
-        suspects: &scope.suspects[..scope.suspects.len().min(FAULTS_MAX)],
+        suspects: &scope.suspects[..scope.suspects.len().min(FaultSet::CAPACITY)],
         error_periods: error_periods(errors, last_fault_change(trace, index, scope)),
         faults_of_record: BTreeMap::new(),
         committed: BTreeMap::new(),
@@ -147,7 +143,7 @@ pub(in crate::causes) fn find(
 
 /// Returns the last time within `scope` at which a suspect was injected, applied or healed.
 fn last_fault_change(trace: &dyn Memory, index: &Index, scope: SearchScope<'_>) -> Instant {
-    let newest_first = index.levers.iter().rev();
+    let newest_first = index.fault_records().iter().rev();
     newest_first
         .filter(|(_, fault)| scope.suspects.contains(fault))
         .filter_map(|(id, _)| trace.record(*id))
@@ -177,7 +173,7 @@ fn error_periods(errors: &[&Condition], last_fault: Instant) -> SmallMap<Address
 impl ContainmentSearch<'_> {
     fn read(&mut self, record: &Record) {
         let faults = self.causing_faults(record);
-        if faults != 0 {
+        if !faults.is_empty() {
             self.faults_of_record.insert(record.id, faults);
             self.remember_fault_effects(record, faults);
         }
@@ -212,14 +208,14 @@ impl ContainmentSearch<'_> {
 
     /// Returns the faults that `record` causally depends on, including through dropped messages.
     fn causing_faults(&self, record: &Record) -> FaultSet {
-        // A fault's own records are where its bit starts. Applying and healing the fault have
-        // effects, but merely injecting it has none.
-        if let Some(fault) = self.index.levers.get(&record.id) {
+        // The records that apply or heal a fault depend on that fault. The one that merely injects
+        // it has no effect.
+        if let Some(fault) = self.index.fault_records().get(&record.id) {
             if !matches!(record.what, EventKind::Pulled { .. } | EventKind::Healed(_)) {
-                return 0;
+                return FaultSet::EMPTY;
             }
-            let bit = self.suspects.iter().position(|suspect| suspect == fault);
-            return bit.map_or(0, |bit| 1 << bit);
+            let position = self.suspects.iter().position(|suspect| suspect == fault);
+            return position.map_or(FaultSet::EMPTY, FaultSet::only);
         }
 
         // Choose the causes to inherit from. The first cause of a record is the event that started
@@ -246,12 +242,12 @@ impl ContainmentSearch<'_> {
             .map(|cause| cause.id())
             .filter(|id| is_timer || !is_clock_fault(self.trace, *id))
             .filter_map(|id| self.faults_of_record.get(&id))
-            .fold(0, |all, faults| all | faults)
+            .fold(FaultSet::EMPTY, |all, faults| all | *faults)
     }
 
     /// Remembers the effects of `faults` at `record` that a mechanism may contain later.
     fn remember_fault_effects(&mut self, record: &Record, faults: FaultSet) {
-        if let Some(FaultPrimitive::Clock { node: targets, .. }) = lever_of(record) {
+        if let Some(FaultPrimitive::Clock { node: targets, .. }) = applied_primitive(record) {
             for target in targets.members() {
                 *self.skewed.entry(*target).or_default() |= faults;
             }
@@ -298,7 +294,10 @@ impl ContainmentSearch<'_> {
         }
         let faults = faults | self.hidden_causes(mechanism, node, source);
         // Ignore routine work: no fault led to it, and neither node has an error at the time.
-        if faults == 0 && !self.has_error(node, record.at) && !self.has_error(source, record.at) {
+        if faults.is_empty()
+            && !self.has_error(node, record.at)
+            && !self.has_error(source, record.at)
+        {
             return;
         }
 
@@ -370,13 +369,15 @@ impl ContainmentSearch<'_> {
             "death certificate" => self.missed_updates.get(&source),
             "version query" => self.skewed.get(&source),
             "sloppy quorum" => {
-                let Some(dropped) = self.dropped_requests.get(&node) else { return 0 };
+                let Some(dropped) = self.dropped_requests.get(&node) else {
+                    return FaultSet::EMPTY;
+                };
                 let to_source = dropped.iter().filter(|request| request.recipient == source);
-                return to_source.fold(0, |all, request| all | request.faults);
+                return to_source.fold(FaultSet::EMPTY, |all, request| all | request.faults);
             }
             _ => None,
         };
-        faults.copied().unwrap_or(0)
+        faults.copied().unwrap_or_default()
     }
 
     /// Credits the quorum, if `node` decided `slot` although a fault kept a peer from receiving the
@@ -387,7 +388,7 @@ impl ContainmentSearch<'_> {
         let round_start = record.at.saturating_sub(ROUND_DURATION);
 
         let mut excluded: Vec<Address> = Vec::new();
-        let mut faults = 0;
+        let mut faults = FaultSet::EMPTY;
         let mut first_drop = record.id;
         for request in dropped.iter().rev().take_while(|request| request.at >= replication_start) {
             // Ignore a drop before this round if a later message from `node` reached the same peer.
@@ -407,7 +408,7 @@ impl ContainmentSearch<'_> {
         // messages. Otherwise the remaining nodes are too few for a quorum, so some of `excluded`
         // must have received the entry another way.
         let node_count = self.index.states.len();
-        if faults != 0 && excluded.len() * 2 <= node_count {
+        if !faults.is_empty() && excluded.len() * 2 <= node_count {
             excluded.sort_unstable();
             let names = excluded.iter().join(", ");
             let text = format!("{node} committed entry {slot} with a quorum that excluded {names}");
@@ -450,13 +451,13 @@ impl ContainmentSearch<'_> {
                     self.credit(mechanism, record.id, earlier_faults, text);
                 }
             }
-            ClientReport::Circuit { call, state: Circuit::Open, .. } if faults != 0 => {
+            ClientReport::Circuit { call, state: Circuit::Open, .. } if !faults.is_empty() => {
                 self.opened_breakers.insert(call.client, faults);
             }
             ClientReport::Spared { call, by: mechanism } => {
                 self.on_attempt_blocked(record.id, *call, mechanism, faults);
             }
-            ClientReport::Retried { call, .. } if faults != 0 => {
+            ClientReport::Retried { call, .. } if !faults.is_empty() => {
                 self.on_retry(record.id, *call, faults);
             }
             ClientReport::Returned { call, .. } => self.on_response(record.id, *call),
@@ -476,9 +477,9 @@ impl ContainmentSearch<'_> {
         if let Some(number) = node.node()
             && let Some(reported_faults) = self.reported.get(&(monitor, u64::from(number)))
         {
-            faults |= reported_faults;
+            faults |= *reported_faults;
         }
-        if faults == 0 {
+        if faults.is_empty() {
             return;
         }
         *self.marked_unhealthy.entry(node).or_default() |= faults;
@@ -496,9 +497,9 @@ impl ContainmentSearch<'_> {
         mut faults: FaultSet,
     ) {
         if mechanism == "circuit breaker" {
-            faults |= self.opened_breakers.get(&call.client).copied().unwrap_or(0);
+            faults |= self.opened_breakers.get(&call.client).copied().unwrap_or_default();
         }
-        if faults != 0 {
+        if !faults.is_empty() {
             let text = format!("the {} blocked an attempt at request {call}", title(mechanism));
             self.credit(mechanism, at, faults, text);
         }
@@ -527,8 +528,8 @@ impl ContainmentSearch<'_> {
         let text = format!("request {call} was retried and succeeded on attempt {}", call.attempt);
         self.credit("retry", at, faults, text);
 
-        let timeout_faults = faults & self.timed_out.get(&call.client).copied().unwrap_or(0);
-        if timeout_faults != 0 {
+        let timeout_faults = faults & self.timed_out.get(&call.client).copied().unwrap_or_default();
+        if !timeout_faults.is_empty() {
             let text = format!("{} timed out on an unresponsive node", call.client);
             self.credit("timeout", at, timeout_faults, text);
         }
@@ -543,8 +544,8 @@ impl ContainmentSearch<'_> {
         }
         let mut event = ContainmentEvent::once(mechanism, at, text, Vec::new());
         event.enabled_by = self.enabling_fault(mechanism, at);
-        for (bit, suspect) in self.suspects.iter().enumerate() {
-            if faults & (1 << bit) != 0 && !event.faults.contains(suspect) {
+        for (position, suspect) in self.suspects.iter().enumerate() {
+            if faults.contains(position) && !event.faults.contains(suspect) {
                 event.faults.push(*suspect);
             }
         }
@@ -554,9 +555,9 @@ impl ContainmentSearch<'_> {
     /// Returns the fault that enabled `mechanism` before the given record, if any.
     fn enabling_fault(&self, mechanism: &str, before: EventId) -> Option<FaultId> {
         let mechanism_switch = mechanisms::find(mechanism)?.switch?;
-        for (id, fault) in self.index.levers.range(..before) {
+        for (id, fault) in self.index.fault_records().range(..before) {
             if let Some(FaultPrimitive::Turn { switch: Some(switch), on: Some(true), .. }) =
-                self.trace.record(*id).and_then(lever_of)
+                self.trace.record(*id).and_then(applied_primitive)
                 && switch == mechanism_switch
             {
                 return Some(*fault);

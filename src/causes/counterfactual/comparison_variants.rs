@@ -83,25 +83,28 @@ impl RunVariant {
     /// Starts the comparison run, or returns `None` if its fault or setting no longer exists in
     /// `session`.
     pub fn begin(&self, session: &Session) -> Option<ComparisonRun> {
-        match self {
+        let comparison = match self {
             RunVariant::Without(fault, _) => {
                 let whole_run = session.at_end();
                 // Replace targets such as "the leader" by the nodes that they resolved to, so that
                 // omitting this fault does not redirect the others.
-                let inputs = pin_fault_targets::named(&whole_run);
-                let inputs = pin_fault_targets::without(&inputs, |id| id == *fault);
+                let resolved_inputs = pin_fault_targets::named(&whole_run);
+                let inputs = pin_fault_targets::without(&resolved_inputs, |id| id == *fault);
                 let targets = whole_run.targets_of(*fault).unwrap_or_default().to_vec();
                 let (omitted, _) =
                     whole_run.faults().into_iter().find(|(injected, _)| injected.id == *fault)?;
+                // Start a new run of the same scenario and seed, with the remaining inputs.
                 let rerun = session.replanned(inputs);
-                Some(ComparisonRun::new(rerun, targets, omitted.at).beside(session))
+                ComparisonRun::new(rerun, targets, omitted.at)
             }
             RunVariant::With(change) | RunVariant::Named(_, change) => {
                 let rerun =
                     change.start(&for_rerun(session), session.custom_protocol(), session.seed())?;
-                Some(ComparisonRun::new(rerun, Vec::new(), Instant::ZERO).beside(session))
+                ComparisonRun::new(rerun, Vec::new(), Instant::ZERO)
             }
-        }
+        };
+        // Tell the comparison which run it is compared with.
+        Some(comparison.beside(session))
     }
 }
 
@@ -119,6 +122,8 @@ fn offered_changes(session: &Session, scenario: &Scenario, settings: &[String]) 
     changes.extend(standard);
     changes.retain(|change| change.affects(session));
 
+    // Another algorithm starts without the scenario's scheduled toggles, so ignore them when
+    // testing which algorithms can run it.
     let without_switches = Scenario { switches: Vec::new(), ..session.scenario().clone() };
     changes.extend(Change::algorithms(&without_switches));
     changes

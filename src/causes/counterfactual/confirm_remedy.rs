@@ -3,9 +3,6 @@
 //! Any change perturbs the timing, so one rerun can look better by chance. A change is a fix only
 //! if it removes at least a third of the harm, helps with four in five seeds, and does not cause a
 //! more serious kind of harm.
-//!
-//! `Harm` sorts the most serious kind first, so `a < b` means that `a` is worse. The order is:
-//! safety violation, failed request, stall, partial response, slow response.
 
 use std::collections::BTreeSet;
 use std::iter::zip;
@@ -92,6 +89,12 @@ fn exact_harm_amount(run: &HarmLog, harm: Harm) -> u64 {
     if harm.is_per_request() { run.count(harm) } else { harm_amount(run, harm) }
 }
 
+/// Returns whether `one` is more serious than `other`. From most to least serious, the kinds are:
+/// safety violation, failed request, stall, partial response, slow response.
+fn is_more_serious(one: Harm, other: Harm) -> bool {
+    one < other
+}
+
 /// Returns whether `after` is at least a third lower than a nonzero `before`.
 pub(super) const fn is_reduced(before: u64, after: u64) -> bool {
     before > 0 && after * 3 <= before * 2
@@ -123,26 +126,17 @@ impl Comparison<'_> {
         };
         let reduction = self.confirmed_reduction(harm)?;
         let residual = self.residual_harm(reduction);
+        // A tuning change, such as another timeout, leaves a safety violation possible.
         let only_makes_rarer = harm.is_unsafe() && safety_effect == SafetyEffect::Tuning;
 
         let mut effects = self.main_effects(harm, residual)?;
-        // Reject a change that increases any harm more serious than `limit`. Normally `limit` is
-        // the harm being fixed. For a change that only makes a safety violation rarer, it is
-        // `Harm::Partial`, so that causing more failed requests also disqualifies the change.
-        let limit = if only_makes_rarer { Harm::Partial } else { harm };
-        if effects.iter().any(|effect| effect.harm < limit && effect.is_increase()) {
-            return None;
-        }
-        let is_stall = matches!(harm, Harm::Stalled(_));
-        // Ending a stall is no fix if requests fail instead.
-        if is_stall && self.has_more_failed_requests() {
+        if self.trades_for_other_harm(harm, &effects, only_makes_rarer) {
             return None;
         }
 
         // New stalls are acceptable only in the fix for a safety violation or for failed requests.
         let stalls = self.increased_stalls();
-        let is_less_serious_than_failure = harm > Harm::Failed;
-        if is_less_serious_than_failure && !stalls.is_empty() {
+        if !stalls.is_empty() && is_more_serious(Harm::Failed, harm) {
             return None;
         }
         effects.extend(stalls);
@@ -152,7 +146,7 @@ impl Comparison<'_> {
         }
 
         // Grade the fix. One that ends a stall is not complete while requests still fail.
-        let still_fails = is_stall && residual.is_some();
+        let still_fails = matches!(harm, Harm::Stalled(_)) && residual.is_some();
         let grade = if risk.is_some() || violations.is_increase() {
             Grade::Unsafe
         } else if only_makes_rarer {
@@ -165,6 +159,24 @@ impl Comparison<'_> {
         let change = change.clone();
         let seeds = self.seed_count();
         Some(Fix { change, grade, safety_effect, seeds, effects, risk, is_standard: false })
+    }
+
+    /// Returns whether a change that reduces `harm` pays too much for it in other `effects`.
+    fn trades_for_other_harm(
+        &self,
+        harm: Harm,
+        effects: &[Effect],
+        only_makes_rarer: bool,
+    ) -> bool {
+        // Normally a change may increase only the kinds of harm that are no more serious than the
+        // one that it fixes. One that only makes a violation rarer is not worth failed requests.
+        let worst_allowed = if only_makes_rarer { Harm::Partial } else { harm };
+        let mut increases = effects.iter().filter(|effect| effect.is_increase());
+        if increases.any(|effect| is_more_serious(effect.harm, worst_allowed)) {
+            return true;
+        }
+        // Ending a stall is no fix if requests fail instead.
+        matches!(harm, Harm::Stalled(_)) && self.has_more_failed_requests()
     }
 
     /// Returns the total amounts of `harm`, if the change reduces it enough and with enough seeds.

@@ -142,10 +142,10 @@ const fn recipient_of(record: &Record) -> Option<Address> {
 /// Returns the fault responsible for trace record `cause`, if that record either applies a fault or
 /// is a crash or pause that a fault caused.
 fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<FaultId> {
-    // `levers` maps a fault's own records to it. A `Life` record is a change of process state.
-    if let Some(fault) = index.levers.get(&cause) {
+    if let Some(fault) = index.fault_records().get(&cause) {
         return Some(*fault);
     }
+    // A `Life` record is a change of process state.
     let stop = session.record(cause).filter(|record| matches!(record.what, EventKind::Life(_)))?;
     if let Some(fault) = cited_fault(stop, index) {
         return Some(fault);
@@ -158,7 +158,7 @@ fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<Faul
 
 /// Returns the first fault among the direct causes of `record`.
 fn cited_fault(record: &Record, index: &Index) -> Option<FaultId> {
-    record.because.iter().find_map(|cause| index.levers.get(&cause.id())).copied()
+    record.because.iter().find_map(|cause| index.fault_records().get(&cause.id())).copied()
 }
 
 /// Formats the affected messages, as in `12 messages to n4 (crashed)`.

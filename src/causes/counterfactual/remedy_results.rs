@@ -3,9 +3,8 @@
 //! A [`Remedy`] describes any change that was tried. A [`Fix`] is a change that reruns with several
 //! seeds have confirmed.
 //!
-//! Each *candidate* change has been rerun with the run's own seed, and the promising ones with more
-//! seeds. The *baseline* is the same reruns without a change. A scenario may have a *script*, whose
-//! lines force one exact order of messages and timeouts.
+//! Each candidate change has been rerun with the run's own seed, and the promising ones with more
+//! seeds. The *baseline* is the same reruns without a change.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +31,8 @@ impl Remedies {
         let mut remedies: Vec<Remedy> =
             (0..self.candidates.len()).filter_map(|index| self.remedy(chain, index)).collect();
         let fixes = self.fixes(chain);
-        // Within each outcome, put the reported fixes first, and then sort by weighted failures.
+        // Within each outcome, put the reported fixes first. Sort the others by `price`, which is
+        // the weighted number of failures that remain.
         remedies.sort_by_key(|remedy| {
             let position = fixes.iter().position(|fix| fix.change == remedy.change);
             (remedy.outcome, position.unwrap_or(FIXES_MAX), remedy.price)
@@ -55,13 +55,8 @@ impl Remedies {
         // List the safety properties that the change breaks, unless the run was already unsafe.
         let breaks = if unchanged.is_unsafe() { Vec::new() } else { violated_properties(rerun) };
         let grade = self.confirmed_fix(chain, index).map(|fix| fix.grade);
-        let outcome = match grade {
-            _ if !breaks.is_empty() => Outcome::Worse,
-            Some(Grade::Complete) => Outcome::Prevented,
-            Some(_) => Outcome::Less,
-            None if after > before * 2 + WORSE_MARGIN => Outcome::Worse,
-            None => Outcome::Same,
-        };
+        let outcome =
+            if breaks.is_empty() { outcome_of(grade, before, after) } else { Outcome::Worse };
         Some(Remedy {
             change,
             outcome,
@@ -77,8 +72,9 @@ impl Remedies {
         let mut fixes: Vec<Fix> = (0..self.candidates.len())
             .filter_map(|index| self.confirmed_fix(chain, index))
             .collect();
-        // Sort the best fixes first. On a tie, rank added redundancy (such as more nodes) last: it
-        // helps against almost any failure, so a specific fix is more informative.
+        // Put first the fixes that turn a protocol rule back on, and then those that work best. On
+        // a tie, rank added redundancy (such as more nodes) last: it helps against almost any
+        // failure, so a specific fix is more informative.
         fixes.sort_by_key(|fix| {
             let rule_rank = self.rule_rank(&fix.change).unwrap_or(u8::MAX);
             let remaining_harm = fix.effects[0].after;
@@ -107,8 +103,9 @@ impl Remedies {
         }
 
         let effect = self.safety_effect_against(chain, harm, change)?;
-        // A change can avoid a scripted failure just by upsetting the script's order of events,
-        // which proves nothing. Reject such a change, unless it restores a protocol rule.
+        // A scenario may have a *script*, whose lines force one exact order of messages and
+        // timeouts. A change can avoid its failure just by upsetting that order, which proves
+        // nothing. Reject such a change, unless it restores a protocol rule.
         let only_shifts_script =
             harm.is_unsafe() && effect == SafetyEffect::Tuning && self.has_script();
         let restores_rule = self.rule_rank(change).is_some();
@@ -202,6 +199,17 @@ impl Remedies {
         }
         let best = remedies.first()?;
         (best.outcome == Outcome::Prevented && best.is_apt).then_some(&best.change)
+    }
+}
+
+/// Classifies a change that breaks no safety property. `grade` is `None` unless the change is a
+/// confirmed fix. `before` and `after` are the sizes of the failure without and with it.
+const fn outcome_of(grade: Option<Grade>, before: u64, after: u64) -> Outcome {
+    match grade {
+        Some(Grade::Complete) => Outcome::Prevented,
+        Some(_) => Outcome::Less,
+        None if after > before * 2 + WORSE_MARGIN => Outcome::Worse,
+        None => Outcome::Same,
     }
 }
 

@@ -315,23 +315,27 @@ impl Remedies {
         let affordable = PHASE_EVENT_BUDGET / self.event_count / SEEDS_FOR_OUTAGE;
         let count_max = affordable.clamp(SHORTLIST_MIN, SHORTLIST_MAX) as usize;
 
-        let mut shortlist = BTreeSet::new();
-        for harm in self.baseline()[0].kinds() {
-            let mut errors_with_fix = BTreeSet::new();
-            for (position, ranking) in self.helpful_candidates(harm).into_iter().enumerate() {
-                let index = ranking.candidate;
-                let candidate = &self.candidates[index];
-                // Confirm the best standard fix for each error, even if other changes help more.
-                // The candidates come best first, so the best is the first to insert its error.
-                let is_best_standard_fix =
-                    match candidate.change.as_ref().and_then(standard_fixes::error_fixed_by) {
-                        Some(error) => errors_with_fix.insert(error),
-                        None => false,
-                    };
-                let is_promising = position < count_max || is_best_standard_fix;
-                if is_promising && !candidate.is_truncated && !self.is_refuted(index, harm) {
-                    shortlist.insert(index);
-                }
+        let harms = self.baseline()[0].kinds().into_iter();
+        harms.flat_map(|harm| self.shortlist_for(harm, count_max)).collect()
+    }
+
+    /// Lists the candidates worth confirming against one kind of harm: the `count_max` best, and
+    /// the best standard fix for each error, even if other changes help more.
+    fn shortlist_for(&self, harm: Harm, count_max: usize) -> Vec<usize> {
+        let mut shortlist = Vec::new();
+        let mut errors_with_fix = BTreeSet::new();
+        for (position, ranking) in self.helpful_candidates(harm).into_iter().enumerate() {
+            let index = ranking.candidate;
+            let candidate = &self.candidates[index];
+            // The candidates come best first, so the best fix for an error is the first one seen.
+            let fixed_error = candidate.change.as_ref().and_then(standard_fixes::error_fixed_by);
+            let is_best_standard_fix = match fixed_error {
+                Some(error) => errors_with_fix.insert(error),
+                None => false,
+            };
+            let is_promising = position < count_max || is_best_standard_fix;
+            if is_promising && !candidate.is_truncated && !self.is_refuted(index, harm) {
+                shortlist.push(index);
             }
         }
         shortlist

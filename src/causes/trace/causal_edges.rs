@@ -11,7 +11,7 @@
 
 use smallvec::SmallVec;
 
-use super::index::{Index, Memory, first_cause, lever_of as applied_primitive};
+use super::index::{Index, Memory, applied_primitive, first_cause};
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::sim::{
     Address, CausalParent, DiskFault, DropReason, EventId, EventKind, FaultPrimitive, Instant,

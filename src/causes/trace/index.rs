@@ -135,6 +135,11 @@ pub struct Index {
 }
 
 impl Index {
+    /// Returns the map from each record that injects, applies or heals a fault to that fault.
+    pub(crate) const fn fault_records(&self) -> &BTreeMap<EventId, FaultId> {
+        &self.levers
+    }
+
     /// Indexes all stored records before `end`.
     pub fn read(memory: &dyn Memory, end: EventId, network: &NetworkSpec) -> Index {
         let mut index = Index { noise: noise(network), ..Index::default() };
@@ -319,6 +324,11 @@ pub fn called(report: &ClientReport) -> Option<(Address, u32)> {
 
 /// Returns the fault primitive that a record applies, if any.
 pub fn lever_of(record: &Record) -> Option<&FaultPrimitive> {
+    applied_primitive(record)
+}
+
+/// The same as [`lever_of`], under the name that this crate uses.
+pub(crate) fn applied_primitive(record: &Record) -> Option<&FaultPrimitive> {
     match &record.what {
         EventKind::Pulled { lever: primitive, .. } => Some(primitive),
         _ => None,
@@ -333,7 +343,7 @@ pub(crate) fn first_cause(record: &Record) -> Option<EventId> {
 
 fn cites_clock_fault(memory: &dyn Memory, record: &Record) -> bool {
     let mut causes = record.because.iter().filter_map(|cause| memory.record(cause.id()));
-    causes.any(|cause| matches!(lever_of(cause), Some(FaultPrimitive::Clock { .. })))
+    causes.any(|cause| matches!(applied_primitive(cause), Some(FaultPrimitive::Clock { .. })))
 }
 
 fn push(table: &mut BTreeMap<Address, Vec<EventId>>, node: Option<Address>, id: EventId) {
