@@ -1,7 +1,7 @@
 //! Explains why a request is still pending. This uses the trace alone, because there is no failure
 //! yet for a rerun to test.
 //!
-//! The request is treated as if it had already failed. A made-up finding stands for it, a backward
+//! The request is treated as if it had already failed. A synthetic finding represents it, a backward
 //! search of the trace (a `Slice`) proposes the faults, and the abnormal conditions during its
 //! wait, such as a lost quorum, become the errors of the chain.
 
@@ -158,11 +158,17 @@ fn add_errors_and_summarise(
     Some((chain, brief))
 }
 
-/// Returns whether `chain` explains a request that is still pending. A pending request's finding
-/// cites one trace record as evidence, whereas a request that completed late also cites its
-/// response.
+/// Returns whether `chain` explains a request that is still pending.
 pub fn is_of_one(chain: &Chain) -> bool {
-    chain.finding.property == latency_slo::KIND.property && chain.finding.evidence.len() == 1
+    chain.explains_pending_request()
+}
+
+impl Chain {
+    pub(crate) fn explains_pending_request(&self) -> bool {
+        // The finding about a pending request cites only the request's start as evidence. One about
+        // a request that completed late also cites its response.
+        self.finding.property == latency_slo::KIND.property && self.finding.evidence.len() == 1
+    }
 }
 
 /// Returns whether a wait is more than ordinary latency, which is up to a quarter of the SLO.

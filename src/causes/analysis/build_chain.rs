@@ -1,18 +1,15 @@
 //! Assembles the fault → error → failure chain from the results that a root-cause analysis has so
 //! far.
 //!
-//! The errors of a chain come from *steps*: the groups of abnormal conditions, such as a lost
-//! quorum, that `select_relevant` chooses. The *baseline* is the rerun without the blamed faults.
-//!
-//! There are three main results: `chain` for the full report, `brief` for the short explanation,
-//! and `rest` for the failures that still need an analysis of their own. The first two get their
-//! errors from `visit_steps`.
+//! `chain` returns it for the full report, and `brief` for the short explanation. Both get their
+//! errors from `visit_steps`. A *step* is a group of abnormal conditions that share a sentence, such
+//! as "no node can reach a quorum".
 
 use std::collections::BTreeSet;
 
 use super::collect_evidence::OriginalRun;
 use super::{CauseAnalysis, RerunPurpose, Verdict};
-use crate::causes::chain::{Chain, Confirmed, Named};
+use crate::causes::chain::Chain;
 use crate::causes::conditions::condition_kind::ExplainedFailures;
 use crate::causes::conditions::condition_log::ConditionLog;
 use crate::causes::conditions::ending::Ending;
@@ -20,14 +17,11 @@ use crate::causes::conditions::exposure::HarmedRequest;
 use crate::causes::conditions::failure::{BlamedFaults, Failure, FailureKind};
 use crate::causes::conditions::select_relevant;
 use crate::causes::conditions::step::Step;
-use crate::causes::counterfactual::rerun::GRACE;
-use crate::causes::episodes::{self, Episode};
 use crate::causes::render::brief::{Brief, BriefWriter, OutageSize};
 use crate::causes::render::conditions::Narrator;
-use crate::causes::trace::backward_slice::Strength;
 use crate::causes::trace::shorten_causal_path;
 use crate::lab::Session;
-use crate::oracles::client_harm::{Harm, HarmLog, Period};
+use crate::oracles::client_harm::{Harm, Period};
 use crate::oracles::progress::eventual_delivery;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{FaultId, Instant, Span};
@@ -35,8 +29,6 @@ use crate::sim::{FaultId, Instant, Span};
 /// How far before a violation to look for abnormal conditions, if no causing fault provides a start
 /// time.
 const LOOK_BACK: Span = Span::secs(2);
-/// How long after its healing a fault is no longer said to contribute to a new outage.
-const LONG_HEALED_AFTER: Span = Span::secs(10);
 
 /// An error between the faults and the finding.
 struct IntermediateError {
@@ -93,103 +85,6 @@ impl CauseAnalysis {
         Some(OutageSize { harm, requests: log.exact_amount(harm, self.failure_window.period) })
     }
 
-    /// Returns the failures that need a separate analysis, because they also occur without the
-    /// causes that this one found, or only with a later fault. Call this once it is complete.
-    pub fn rest(&self) -> Option<Episode> {
-        let original = self.original.as_ref()?;
-        // Every rerun that tests a cause omits the faults that began after the failure. The one
-        // that omits nothing else therefore shows the run without just those later faults.
-        let without_later_faults = &self.result_without(BTreeSet::new())?.measurements.harm;
-        let failures = self.failures.iter();
-        let unexplained =
-            failures.filter(|failure| self.is_unexplained(failure, original, without_later_faults));
-        episodes::from_findings(unexplained.collect())
-    }
-
-    /// Returns whether `failure`, one of the episode's harmed requests, has another cause than the
-    /// blamed faults. Either it recurs in the baseline, or it needs a fault that began later.
-    fn is_unexplained(
-        &self,
-        failure: &Finding,
-        original: &OriginalRun,
-        without_later_faults: &HarmLog,
-    ) -> bool {
-        let Some(harm) = Harm::of(failure) else { return false };
-        if !harm.is_per_request() || failure.same(&self.finding) {
-            return false;
-        }
-        let window = &self.failure_window;
-        let baseline = self.results.get(&RerunPurpose::Baseline);
-        let has_new_fault_since = |since: Instant| {
-            original.onsets.values().any(|onset| since < onset.at && onset.at <= failure.at)
-        };
-
-        // The baseline rerun stops at `window.until`, so it says nothing about a later failure of
-        // another kind. Blame that on a fault that began after the analysed harm, if there is one.
-        if failure.at > window.until && Some(harm) != Harm::of(&self.finding) {
-            return baseline.is_some() && has_new_fault_since(window.last_harm);
-        }
-
-        // If the analysis compares only unanswered requests, leave out rejections here too.
-        let ignores_rejections = harm == Harm::Failed && window.harm == Some(Harm::Unanswered);
-        let compared_harm = if ignores_rejections { Harm::Unanswered } else { harm };
-        // The failure recurs in a rerun that has at least half as much harm at about the same time.
-        let period = Period { start: failure.at.saturating_sub(GRACE), end: failure.at + GRACE };
-        let original_amount = original.measurements.harm.amount(compared_harm, period).max(1);
-        let recurs_in =
-            |rerun: &HarmLog| rerun.amount(compared_harm, period) * 2 >= original_amount;
-
-        let recurs_without_blamed_faults =
-            baseline.is_some_and(|baseline| recurs_in(&baseline.measurements.harm));
-        recurs_without_blamed_faults
-            || (has_new_fault_since(window.cutoff) && !recurs_in(without_later_faults))
-    }
-
-    /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
-    /// candidates from the trace.
-    pub(super) fn blamed_faults(&self, original: &OriginalRun) -> Vec<Named> {
-        let proposals = &original.slice.proposals;
-        let strongest = proposals.iter().map(|proposal| proposal.strength).max();
-
-        let mut causes = Vec::new();
-        for (&fault, onset) in &original.onsets {
-            let proposal = proposals.iter().find(|proposal| proposal.fault == fault);
-            let strength = proposal.map(|proposal| proposal.strength);
-            let confirmed = match &self.verdict {
-                Verdict::Undecided if strength.is_some() && strength == strongest => {
-                    Confirmed::Proposed
-                }
-                Verdict::Untestable if strength == Some(Strength::Strong) => Confirmed::Unconfirmed,
-                Verdict::Causes(tested) if tested.contains_key(&fault) => tested[&fault],
-                _ => continue,
-            };
-            let via = proposal.map_or(onset.first_effect, |proposal| proposal.via);
-            causes.push(Named { fault, via, confirmed });
-        }
-
-        // Drop the faults that were healed long ago, and then those that the caller did not ask
-        // about. Skip either filter if it would leave no cause.
-        if !causes.iter().all(|cause| self.is_long_healed(cause, original)) {
-            causes.retain(|cause| !self.is_long_healed(cause, original));
-        }
-        if causes.iter().any(|cause| self.preferred_faults.contains(&cause.fault)) {
-            causes.retain(|cause| self.preferred_faults.contains(&cause.fault));
-        }
-        causes
-    }
-
-    /// Returns whether a fault was healed long before an outage that happens without it too. Such a
-    /// fault changes the size of the outage only by chance, for example through which node leads.
-    fn is_long_healed(&self, cause: &Named, original: &OriginalRun) -> bool {
-        if cause.confirmed == Confirmed::ButFor || self.failure_window.request_harm().is_none() {
-            return false;
-        }
-        let Some(&healed) = original.healed_at.get(&cause.fault) else { return false };
-        let outage_start =
-            self.failures.iter().map(|failure| failure.at).fold(self.finding.at, Instant::min);
-        healed + LONG_HEALED_AFTER < outage_start
-    }
-
     /// Lists the errors of the chain in time order, followed by the finding if that is an error too.
     fn intermediate_errors(&self) -> Vec<IntermediateError> {
         let mut errors = Vec::new();
@@ -219,7 +114,7 @@ impl CauseAnalysis {
     pub(crate) fn harmed_requests(&self) -> Vec<HarmedRequest> {
         let Some(original) = &self.original else { return Vec::new() };
         let Some(harm) = self.outage_harm() else { return Vec::new() };
-        let outcomes =
+        let attempts =
             original.measurements.detector.as_ref().map(|detector| &detector.attempt_log);
 
         let requests = original.measurements.harm.requests(harm, self.failure_window.period);
@@ -228,18 +123,19 @@ impl CauseAnalysis {
             .map(|(request, period)| HarmedRequest {
                 request,
                 period,
-                nodes: outcomes.map(|outcomes| outcomes.nodes(request)).unwrap_or_default(),
-                is_served_at_once: outcomes
-                    .is_some_and(|outcomes| outcomes.is_served_at_once(request)),
-                is_local_read: outcomes.is_some_and(|outcomes| outcomes.is_local_read(request)),
+                nodes: attempts.map(|attempts| attempts.nodes(request)).unwrap_or_default(),
+                is_served_at_once: attempts
+                    .is_some_and(|attempts| attempts.is_served_at_once(request)),
+                is_local_read: attempts.is_some_and(|attempts| attempts.is_local_read(request)),
             })
             .collect();
 
-        // Reruns count a rejection as slow too, but what led to it does not explain a delay.
+        // The harm log also counts rejected requests as slow. Leave them out, because the cause of a
+        // rejection does not explain why other requests were slow.
         if self.failure_window.harm == Some(Harm::Slow)
-            && let Some(outcomes) = outcomes
+            && let Some(attempts) = attempts
         {
-            harmed.retain(|harmed| !outcomes.is_rejected(harmed.request));
+            harmed.retain(|harmed| !attempts.is_rejected(harmed.request));
         }
         harmed
     }
@@ -262,6 +158,7 @@ impl CauseAnalysis {
         let targets = faults.iter().filter_map(|fault| original.targets.get(fault));
         let targets = targets.flatten().copied().collect();
         let primitives = original.primitives.iter().filter(|(fault, _)| faults.contains(fault));
+        // Reruns can also show that no fault is a cause. An empty set is then a result too.
         let knows_causes = !faults.is_empty() || matches!(self.verdict, Verdict::Causes(_));
 
         let harm = self.failure_window.harm;
@@ -269,12 +166,16 @@ impl CauseAnalysis {
         let outcomes =
             detector.attempt_log.outcomes(&harmed.iter().map(|harmed| harmed.request).collect());
         // If no client has been told of an abort, only the decision itself is left to explain.
-        let is_decision = self.focus.is_abort && harmed.is_empty();
+        let is_unreported_abort = self.focus.is_abort && harmed.is_empty();
 
         let lead_up = self.lead_up(original, &faults);
         let failure = Failure {
-            kind: if is_decision { FailureKind::Violation } else { failure_kind(harm, &harmed) },
-            class: if is_decision { ExplainedFailures::Both } else { failure_class(harm) },
+            kind: if is_unreported_abort {
+                FailureKind::Violation
+            } else {
+                failure_kind(harm, &harmed)
+            },
+            class: if is_unreported_abort { ExplainedFailures::Both } else { failure_class(harm) },
             lead_up,
             period: self.outage_period(original).unwrap_or(lead_up),
             harmed: &harmed,
@@ -334,6 +235,7 @@ impl CauseAnalysis {
         original.measurements.harm.span(harm, self.failure_window.period)
     }
 
+    /// Returns the abnormal conditions of the baseline, which is the rerun without the blamed faults.
     fn baseline_conditions(&self) -> Option<&ConditionLog> {
         let baseline = self.results.get(&RerunPurpose::Baseline)?;
         Some(&baseline.measurements.detector.as_ref()?.log)

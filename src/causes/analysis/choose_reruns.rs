@@ -24,7 +24,7 @@ use crate::causes::counterfactual::necessary_faults::{self, Causes, Suspect, Unk
 use crate::causes::counterfactual::pin_fault_targets;
 use crate::causes::counterfactual::rerun::{Question, RerunSetup, Retrial, Shows};
 use crate::causes::trace::backward_slice::Strength;
-use crate::oracles::client_harm::{Harm, Period};
+use crate::oracles::client_harm::{Harm, HarmLog, Period};
 use crate::sim::{FaultId, TimedInput};
 
 impl CauseAnalysis {
@@ -82,18 +82,11 @@ impl CauseAnalysis {
         let period = self.period_of(omission);
         let amount = rerun.amount(harm, period);
 
-        // In a swapped rerun, the faults hit another node. Suppose that 2 of 100 slow requests
-        // failed in the original run. On another node none may fail, just by chance. So if 100 are
-        // slow there too, count at least 2 as failed.
-        let is_swapped = matches!(omission, Omission::Swapped(..));
-        if is_swapped && matches!(harm, Harm::Failed | Harm::Unanswered) {
-            let failed = original.measurements.harm.amount(harm, period);
-            let slow = original.measurements.harm.amount(Harm::Slow, period);
-            if blame_faults::is_tail(failed, slow) {
-                // Assume that the same share of the slow requests fails as in the original run.
-                let expected = (failed * rerun.amount(Harm::Slow, period) + slow / 2) / slow.max(1);
-                return Some(amount.max(expected));
-            }
+        if matches!(omission, Omission::Swapped(..))
+            && let Some(expected) =
+                expected_failures(&original.measurements.harm, rerun, harm, period)
+        {
+            return Some(amount.max(expected));
         }
         // Failed requests also count as slow and as partial. A follow-up analysis subtracts them,
         // because the earlier analysis has explained them.
@@ -145,7 +138,7 @@ impl CauseAnalysis {
                     break;
                 }
                 let Some(result) = self.result_of(&omission) else { return Err(omission) };
-                if result.answer.shows != Shows::Nothing {
+                if result.answer.reproduces_finding() {
                     causes.remove(&fault);
                 }
             }
@@ -274,4 +267,27 @@ impl CauseAnalysis {
         let eligible = original.faults_until(self.failure_window.cutoff);
         pin_fault_targets::without(inputs, |fault| !eligible.contains(&fault))
     }
+}
+
+/// Estimates how many requests should fail in a rerun whose faults hit another node, if the failed
+/// requests of the `original` run were only the worst of its slow ones. Otherwise returns `None`.
+///
+/// Suppose that 2 of 100 slow requests failed in the original run. On another node none may fail,
+/// just by chance. So if 100 are slow there too, the estimate is 2.
+fn expected_failures(
+    original: &HarmLog,
+    rerun: &HarmLog,
+    harm: Harm,
+    period: Period,
+) -> Option<u64> {
+    if !matches!(harm, Harm::Failed | Harm::Unanswered) {
+        return None;
+    }
+    let failed = original.amount(harm, period);
+    let slow = original.amount(Harm::Slow, period);
+    if !blame_faults::is_tail(failed, slow) {
+        return None;
+    }
+    // Assume that the same share of the slow requests fails, and round to the nearest.
+    Some((failed * rerun.amount(Harm::Slow, period) + slow / 2) / slow.max(1))
 }

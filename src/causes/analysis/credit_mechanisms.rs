@@ -38,7 +38,7 @@ impl CauseAnalysis {
         let rerun = self.results.get(&RerunPurpose::Containment(event.confirming_rerun()?))?;
         // For an internal error, any added harm counts. For a failure, only more harmed requests
         // do.
-        let is_internal_error = self.failure_window.harm.is_none();
+        let is_internal_error = self.failure_window.is_internal_error();
         let mut increased = rerun.measurements.harm.worse_than(&original.measurements.harm);
         Some(increased.any(|harm| is_internal_error || harm.is_per_request()))
     }
@@ -50,8 +50,8 @@ impl CauseAnalysis {
             return Vec::new();
         }
         let concerns_causes = |event: &ContainmentEvent| {
-            event.faults.is_empty()
-                || causes.iter().any(|cause| event.faults.contains(&cause.fault))
+            let names_no_fault = event.faults.is_empty();
+            names_no_fault || causes.iter().any(|cause| event.faults.contains(&cause.fault))
         };
         let events = original.containments.iter();
         let mut credited = containment::merge_by_mechanism(
@@ -77,20 +77,21 @@ impl CauseAnalysis {
     /// rerun can test. If requests were merely slow, it also credits the quorum.
     fn may_credit(&self, event: &ContainmentEvent) -> bool {
         let mechanism = event.containment.by;
-        match Harm::of(&self.finding) {
-            // The finding is an internal error. Skip an always-on mechanism that also acts without
-            // the faults, unless the finding is about that mechanism.
-            None => {
-                mechanism == self.finding.property
-                    || !containment::is_always_on(mechanism)
-                    || self.baseline_count(mechanism) == 0
-            }
-            Some(Harm::Unsafe(_)) => false,
-            Some(Harm::Slow) => {
-                event.confirming_rerun().is_some() || mechanism == containment::QUORUM
-            }
-            Some(_) => event.confirming_rerun().is_some(),
+        let Some(harm) = Harm::of(&self.finding) else {
+            // The finding is an internal error.
+            return mechanism == self.finding.property || !self.acts_without_faults(mechanism);
+        };
+        let is_testable = event.confirming_rerun().is_some();
+        match harm {
+            Harm::Unsafe(_) => false,
+            Harm::Slow => is_testable || mechanism == containment::QUORUM,
+            _ => is_testable,
         }
+    }
+
+    /// Returns whether `mechanism` is always on, and also acts in the rerun without the faults.
+    fn acts_without_faults(&self, mechanism: &str) -> bool {
+        containment::is_always_on(mechanism) && self.baseline_count(mechanism) > 0
     }
 
     /// Returns whether the finding only shows a mechanism doing its routine work, regardless of the

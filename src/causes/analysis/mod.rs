@@ -14,7 +14,9 @@ mod build_chain;
 mod choose_reruns;
 pub(crate) mod collect_evidence;
 mod credit_mechanisms;
+mod reported_causes;
 mod same_failure_criteria;
+mod unexplained_failures;
 
 use std::collections::BTreeSet;
 

@@ -140,6 +140,11 @@ impl FailureWindow {
         }
     }
 
+    /// Returns whether the finding is an internal error, which harms no client.
+    pub const fn is_internal_error(&self) -> bool {
+        self.harm.is_none()
+    }
+
     /// Returns the kind of harm if it is counted in requests, as opposed to being one violation.
     pub fn request_harm(&self) -> Option<Harm> {
         self.harm.filter(|harm| harm.is_per_request())

@@ -98,22 +98,32 @@ fn count_requests(question: &Question, harm: RequestHarm, ledger: &Ledger) -> Ve
     let whole_run = question.changes.len();
     let mut counts = vec![RequestCounts::default(); whole_run + 1];
     for request in ledger.harmed_requests(question.now) {
-        let counts_as_slow =
-            request.harm == RequestHarm::Waiting && question.counts_overdue_as_slow;
-        let is_same = request.harm == harm || (harm == RequestHarm::Slow && counts_as_slow);
-        let is_worse = matches!(request.harm, RequestHarm::Failed | RequestHarm::Waiting)
-            && matches!(harm, RequestHarm::Failed | RequestHarm::Partial | RequestHarm::Slow);
-
         let period = question.changes.partition_point(|change| *change <= request.began) - 1;
-        if is_same {
+        if counts_as(question, request.harm, harm) {
             counts[period].harmed += 1;
             counts[whole_run].harmed += 1;
-        } else if is_worse {
+        } else if is_worse(request.harm, harm) {
             counts[period].worse += 1;
             counts[whole_run].worse += 1;
         }
     }
     counts
+}
+
+/// Returns whether a request that `suffered` one kind of harm is counted as having the `compared`
+/// kind.
+fn counts_as(question: &Question, suffered: RequestHarm, compared: RequestHarm) -> bool {
+    match (suffered, compared) {
+        (RequestHarm::Waiting, RequestHarm::Slow) => question.counts_overdue_as_slow,
+        _ => suffered == compared,
+    }
+}
+
+/// Returns whether `suffered` is no improvement on the `compared` kind of harm. For example, a rerun
+/// has fewer slow requests, but only because they fail or are still waiting instead.
+const fn is_worse(suffered: RequestHarm, compared: RequestHarm) -> bool {
+    matches!(suffered, RequestHarm::Failed | RequestHarm::Waiting)
+        && matches!(compared, RequestHarm::Failed | RequestHarm::Partial | RequestHarm::Slow)
 }
 
 /// Checks whether the run has a violation in `period`, and the rerun one at about the same time.

@@ -167,13 +167,14 @@ impl Ledger {
     pub fn harmed_requests(&self, now: Instant) -> impl Iterator<Item = HarmedRequest> {
         let is_overdue = move |began: Instant| self.contract.is_late(now.since(began));
         let finished = self.finished.iter().filter_map(move |request| {
-            let harm = match request.harm {
-                harm if request.ended <= now => harm,
+            let could_be_late = matches!(request.harm, RequestHarm::Failed | RequestHarm::Slow);
+            let harm = if request.ended <= now {
+                request.harm
+            } else if could_be_late && is_overdue(request.began) {
                 // The request ended after `now`, so at `now` it was only overdue.
-                RequestHarm::Failed | RequestHarm::Slow if is_overdue(request.began) => {
-                    RequestHarm::Waiting
-                }
-                _ => return None,
+                RequestHarm::Waiting
+            } else {
+                return None;
             };
             Some(HarmedRequest { harm, began: request.began })
         });

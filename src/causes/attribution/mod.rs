@@ -8,9 +8,9 @@
 //! 3. `verdict` compares the reruns. If it needs one that does not exist yet, that one is made, and
 //!    the comparison starts again.
 //!
-//! The rerun without a fault is the one that the user sees when comparing runs, so the two agree.
-//! Reruns follow the run instead of starting again, and keep their history. The results therefore
-//! depend only on the run and the time.
+//! The rerun without a fault is the same one that the user sees when comparing runs, so both show
+//! the same counts. As the live run advances, each rerun continues from where it stopped. It keeps
+//! its whole history, so the results depend only on the run and the current time.
 //!
 //! The UI calls `follow` whenever the run moves, `work` while `is_busy`, and `blames` to draw. This
 //! module does not search for fixes, nor list the errors of a fault that has caused a failure.
@@ -53,14 +53,18 @@ pub(crate) struct Share {
     pub confirmed_reduction: u64,
 }
 
-/// What reruns have shown about a fault. If its effects differ, the first in this order is chosen.
+/// What reruns have shown about a fault.
+///
+/// The order of the variants matters: if a fault gets different results for different effects, the
+/// one that is declared first is shown.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Blame {
     /// The most serious effect is first.
     Caused(Vec<Share>),
     /// There are wrong reads without the fault too, but fewer.
     Worsened(Share),
-    /// The fault does harm in one period, but the run without it has about as much in all, or more.
+    /// The fault does harm in one period, but the whole rerun without it has about as much harm as
+    /// the run, or more.
     Mixed,
     /// There is less harm without the fault, but only because other faults then hit other roles.
     ChangedLeader,
@@ -99,6 +103,28 @@ struct Inquiry {
     horizon: Instant,
     /// The reruns that have yet to reach the horizon.
     unfinished: Vec<Variation>,
+}
+
+/// What an inquiry has to do next.
+enum NextStep<'a> {
+    /// Advance a rerun that has not reached the horizon.
+    AdvanceRerun,
+    /// The unchanged rerun has just caught up, so queue the reruns from earlier questions.
+    QueueEarlierReruns,
+    /// All reruns have caught up, so compare them.
+    Compare { resolved_inputs: &'a [TimedInput] },
+}
+
+impl Inquiry {
+    fn next_step(&self) -> NextStep<'_> {
+        if !self.unfinished.is_empty() {
+            return NextStep::AdvanceRerun;
+        }
+        match &self.resolved_inputs {
+            None => NextStep::QueueEarlierReruns,
+            Some(resolved_inputs) => NextStep::Compare { resolved_inputs },
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -219,26 +245,24 @@ impl Attribution {
         }
         let Some(mut inquiry) = self.inquiry.take() else { return };
 
-        // Take one step: advance a rerun that is behind, or else compare the reruns (stage 3). If
-        // the inputs are not resolved yet, stage 1 has just ended, so start stage 2.
-        if !inquiry.unfinished.is_empty() {
-            self.advance_rerun(&mut inquiry, session, events_max);
-        } else if let Some(inputs) = &inquiry.resolved_inputs {
-            let evaluator = Evaluator {
-                question: &inquiry.question,
-                horizon: inquiry.horizon,
-                inputs,
-                reruns: &self.reruns,
-            };
-            match evaluator.blames() {
-                Ok(blames) => {
-                    self.answer = Some(Answer { question: inquiry.question, blames });
-                    return;
+        match inquiry.next_step() {
+            NextStep::AdvanceRerun => self.advance_rerun(&mut inquiry, session, events_max),
+            NextStep::QueueEarlierReruns => self.queue_earlier_reruns(&mut inquiry),
+            NextStep::Compare { resolved_inputs } => {
+                let evaluator = Evaluator {
+                    question: &inquiry.question,
+                    horizon: inquiry.horizon,
+                    inputs: resolved_inputs,
+                    reruns: &self.reruns,
+                };
+                match evaluator.blames() {
+                    Ok(blames) => {
+                        self.answer = Some(Answer { question: inquiry.question, blames });
+                        return;
+                    }
+                    Err(needed) => inquiry.unfinished.push(needed),
                 }
-                Err(needed) => inquiry.unfinished.push(needed),
             }
-        } else {
-            self.queue_earlier_reruns(&mut inquiry);
         }
         self.inquiry = Some(inquiry);
     }
@@ -290,7 +314,9 @@ impl Attribution {
         }
 
         for (variation, rerun) in &mut self.reruns {
-            if !question.needs_rerun_without(&variation.omitted) && !variation.is_unchanged() {
+            let is_needed =
+                variation.is_unchanged() || question.needs_rerun_without(&variation.omitted);
+            if !is_needed {
                 continue;
             }
             let inputs = if variation.keeps_targets() { &resolved } else { &self.inputs };

@@ -36,7 +36,9 @@ impl Variation {
     /// Returns whether the faults have to target the nodes that they hit in the run. A reseeded
     /// rerun resolves targets again, and the unchanged rerun is the one that finds those nodes.
     pub fn keeps_targets(&self) -> bool {
-        self.seed.is_none() && !self.omitted.is_empty()
+        let is_reseeded = self.seed.is_some();
+        let omits_faults = !self.omitted.is_empty();
+        omits_faults && !is_reseeded
     }
 
     /// Returns when the rerun changes its seed, and to what.
@@ -102,6 +104,7 @@ impl Rerun {
         let Some(changed_at) = first_difference(&self.inputs, &inputs) else { return true };
         let simulated_until = self.run.trial.position().at.max(self.reached.unwrap_or_default());
         // The rerun has passed the change, so only its history before the change is still valid.
+        // That is enough if the user has rewound to an earlier time.
         if changed_at <= simulated_until {
             return now < changed_at;
         }
@@ -111,7 +114,7 @@ impl Rerun {
     }
 
     pub fn has_reached(&self, now: Instant) -> bool {
-        self.reached >= Some(now)
+        self.reached.is_some_and(|reached| reached >= now)
     }
 
     /// Simulates about `events_max` more events, but not beyond `now`.

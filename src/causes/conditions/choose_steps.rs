@@ -10,7 +10,7 @@
 //! 3. Each of those is added in turn, if there is room and it does not restate a chosen step.
 
 use super::ServiceOf;
-use super::causal_order::{is_premise, spreads_to};
+use super::causal_rules::{is_premise, spreads_to};
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
 use super::impairment::Impairment;

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::ServiceOf;
 use super::condition_kind::ConditionKind;
-use super::condition_log::{Condition, ConditionLog, Occurrence, request_key};
+use super::condition_log::{Condition, ConditionLog, Fact, Occurrence, request_key};
 use super::periods::{self, Period};
 use super::throughput::SECOND;
 use crate::oracles::finding_facts::Request;
@@ -59,8 +59,8 @@ pub(super) enum Reach {
     Nothing,
     /// The trace does not show which requests it affects.
     Unknown,
-    /// Each event names its request.
-    Named,
+    /// Each event names the one request that it affects.
+    NamedRequests,
     /// It affects the requests that are open at the time.
     Everywhere,
     /// Like `Everywhere`, but not a request that went only to other replicas or instances.
@@ -70,29 +70,42 @@ pub(super) enum Reach {
 /// Returns how a condition holds up requests. `is_partial` says whether the requests were harmed by
 /// an incomplete response.
 pub(super) fn reach(condition: &Condition, is_partial: bool) -> Reach {
-    use {ConditionKind as K, DecisionKind as D};
-    let is_client_message = [CALL.name, ANSWER.name].contains(&condition.fact.label);
-    match &condition.fact.kind {
-        // A backup forwards a request to the primary. That is only a reaction, unless a fault makes
-        // the primary drop the clients' own copies.
-        K::Decided { kind: D::ForwardsRequest(_), .. } if condition.fact.fault.is_none() => {
-            Reach::Nothing
+    use ConditionKind as K;
+    let fact = &condition.fact;
+    match &fact.kind {
+        K::Decided { kind, has_request, .. } => {
+            if is_mere_reaction(*kind, fact) {
+                Reach::Nothing
+            } else if *has_request {
+                Reach::NamedRequests
+            } else {
+                Reach::Everywhere
+            }
         }
-        K::Decided { kind: D::TooFewReplies { .. } | D::RefusesVote(..), .. }
-        | K::Reported("gray failure" | "false alarm" | "false suspicion", _)
-        | K::Elected { .. }
-        | K::FailedWriteRead => Reach::Nothing,
         // An outcome that gives no reason, such as a plain timeout, only restates the harm.
         K::Attempts(outcomes) => {
             let (main_outcome, _) = outcomes[0];
             if main_outcome.has_reason() { Reach::Everywhere } else { Reach::Nothing }
         }
         // Doing without a dependency is what makes a response incomplete. It fails no request.
-        K::DependencySkipped { has_fallback: false } if !is_partial => Reach::Nothing,
-        K::DependencySkipped { has_fallback: true } => Reach::Unknown,
+        K::DependencySkipped { has_fallback: false } => {
+            if is_partial {
+                Reach::Everywhere
+            } else {
+                Reach::Nothing
+            }
+        }
         // A message between nodes may serve any request, or none.
-        K::Dropped(_) | K::Delayed { .. } if !is_client_message => Reach::Unknown,
+        K::Dropped(_) | K::Delayed { .. } => {
+            let is_client_message = [CALL.name, ANSWER.name].contains(&fact.label);
+            if is_client_message { Reach::Everywhere } else { Reach::Unknown }
+        }
+
+        K::Reported("gray failure" | "false alarm" | "false suspicion", _)
+        | K::Elected { .. }
+        | K::FailedWriteRead => Reach::Nothing,
         K::Reported("in doubt", _)
+        | K::DependencySkipped { has_fallback: true }
         | K::InstanceChange(InstanceEvent::Added { .. } | InstanceEvent::Standby)
         | K::ReportedInRotation
         | K::LateCrash
@@ -103,7 +116,6 @@ pub(super) fn reach(condition: &Condition, is_partial: bool) -> Reach {
         | K::ClockJump(_)
         | K::ClockDrift(_)
         | K::OtherEvent(_) => Reach::Unknown,
-        K::Decided { has_request: true, .. } => Reach::Named,
         K::Minority { .. }
         | K::QueueFull
         | K::Queueing
@@ -114,6 +126,17 @@ pub(super) fn reach(condition: &Condition, is_partial: bool) -> Reach {
         | K::SlowResponses { .. }
         | K::Timeouts { .. } => Reach::AtNode,
         _ => Reach::Everywhere,
+    }
+}
+
+/// Returns whether the decision in `fact` only reacts to a problem, and delays no request itself.
+const fn is_mere_reaction(decision: DecisionKind, fact: &Fact) -> bool {
+    match decision {
+        DecisionKind::TooFewReplies { .. } | DecisionKind::RefusesVote(..) => true,
+        // A backup forwards a request to the primary. The request depends on that only if a fault
+        // makes the primary drop what clients send it directly.
+        DecisionKind::ForwardsRequest(_) => fact.fault.is_none(),
+        _ => false,
     }
 }
 
@@ -136,7 +159,7 @@ impl Exposure<'_> {
         let mut reaches = conditions.iter().map(|condition| reach(condition, self.is_partial));
         match reaches.find(|reach| *reach != Reach::Unknown)? {
             Reach::Nothing | Reach::Unknown => self.percent_of_sample(&|_| false),
-            Reach::Named => {
+            Reach::NamedRequests => {
                 let events = conditions.iter().flat_map(|condition| condition.events());
                 let keys: BTreeSet<u64> = events.map(|event| event.detail).collect();
                 self.percent_of_sample(&|harmed| keys.contains(&request_key(harmed.request)))

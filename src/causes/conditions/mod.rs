@@ -10,6 +10,7 @@
 
 pub(crate) mod aftermath;
 mod causal_order;
+mod causal_rules;
 mod choose_steps;
 pub(crate) mod cluster_state;
 pub(crate) mod condition_kind;

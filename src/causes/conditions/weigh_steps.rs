@@ -172,7 +172,7 @@ impl Failure<'_> {
         let is_late = first_quarter_ended < step.began();
         if step.is_marginal() {
             // A step that names its requests, such as an abort, cannot have set off the others.
-            return is_late || reach == Reach::Named;
+            return is_late || reach == Reach::NamedRequests;
         }
         step.is_single_decision() && is_late && !step.is_on_path
     }

@@ -54,7 +54,8 @@ fn describe_effects(
     affected: Option<&MessagesByRecipient>,
     verdict: &str,
 ) -> String {
-    if affected.is_none() && is_gray(&fault.spec) && has_idle_targets(session, fault) {
+    let affected_no_message = affected.is_none();
+    if affected_no_message && is_gray(&fault.spec) && has_idle_targets(session, fault) {
         let targets = english::list(session.targets_of(fault.id).unwrap_or_default(), "or");
         return format!("not activated, because no client sent a request to {targets}");
     }
@@ -64,7 +65,8 @@ fn describe_effects(
     let Some(affected) = affected else { return verdict.to_owned() };
 
     let messages = describe_messages(affected);
-    match spared(session, session.journal(), fault.id) {
+    let failures_avoided = spared(session, session.journal(), fault.id);
+    match failures_avoided {
         0 => format!("{verdict}, after affecting {messages}"),
         fewer => format!(
             "affected {messages}; a rerun without it has {}",

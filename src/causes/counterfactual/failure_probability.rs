@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::rerun::{FindingCriteria, GRACE, Question, RerunSetup, Retrial, Shows};
+use super::rerun::{FindingCriteria, GRACE, Question, RerunSetup, Retrial};
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 use crate::causes::trace::shorten_causal_path::informativeness;
@@ -133,7 +133,7 @@ impl FailureProbability {
             if let Some(answer) = answer {
                 let probability = &mut self.samples[rerun.sample].probability;
                 probability.of += 1;
-                if answer.shows != Shows::Nothing {
+                if answer.reproduces_finding() {
                     probability.failed += 1;
                 }
                 self.running = None;

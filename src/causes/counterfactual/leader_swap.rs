@@ -108,8 +108,8 @@ impl RemainingFault<'_> {
             .or_else(|| LeaderPair::of(self.in_run.next, self.in_rerun.next))
     }
 
-    /// Returns whether, after swapping `pair`, the fault hits the rerun's leader exactly if it hit
-    /// the run's.
+    /// Returns whether the fault hits the same role after `pair` is swapped: the leader in both
+    /// runs, or in neither.
     fn keeps_role(&self, pair: LeaderPair) -> bool {
         let hits_in_run = self.in_run.current.map(|leader| self.targets(leader));
         let hits_in_rerun = self.in_rerun.current.map(|leader| self.targets(pair.swap(leader)));
@@ -172,8 +172,10 @@ impl LeaderSwap {
     ) -> Option<LeaderSwap> {
         let pair = fault.differing_leaders()?;
         // A swap changes only the faults that target exactly one node of the pair. Of those, move
-        // the ones that then hit the same role as in the run. A follower's fault thus never moves
-        // to the leader, and an omitted fault whose failover exposed it remains a cause.
+        // the ones that then hit the same role as in the run.
+        //
+        // For example, F2 slows the follower n3, and then F1 crashes the leader and n3 takes over.
+        // Without F1, F2 must stay on a follower, because F1 is what made F2 harmful.
         let (moved, unmoved): (Vec<_>, Vec<_>) = all_faults
             .iter()
             .filter(|other| other.targets(pair.in_run) != other.targets(pair.in_rerun))

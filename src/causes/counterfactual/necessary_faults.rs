@@ -76,7 +76,6 @@ fn add_minimal_sets(
     with_all_faults: Shows,
     rerun_without: &mut RerunWithout<'_>,
 ) -> Result<(), Unknown> {
-    let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
     // The faults of the sets found so far. Later reruns omit them, and so find a different set.
     let mut found: BTreeSet<FaultId> = BTreeSet::new();
 
@@ -85,24 +84,8 @@ fn add_minimal_sets(
         let remaining: BTreeSet<FaultId> =
             candidates.filter(|fault| !causes.contains_key(fault)).collect();
 
-        // Stop early if the causes found so far explain the finding and the trace supports them
-        // strongly, while it supports every remaining candidate only weakly.
-        if !remaining.iter().any(is_strong) {
-            if found.iter().any(is_strong) {
-                break;
-            }
-            let has_strong_necessary_fault = found.is_empty() && causes.keys().any(is_strong);
-            if has_strong_necessary_fault && rerun_without(&remaining)? >= with_all_faults {
-                break;
-            }
-        }
-
-        // There is another set only if the finding recurs with the remaining faults, and does not
-        // without them.
-        if remaining.is_empty() || rerun_without(&found)? < with_all_faults {
-            break;
-        }
-        if rerun_without(&found.union(&remaining).copied().collect())? >= with_all_faults {
+        let search = SetSearch { suspects, found: &found, remaining: &remaining, with_all_faults };
+        if search.is_explained(causes, rerun_without)? || !search.has_another_set(rerun_without)? {
             break;
         }
 
@@ -114,6 +97,55 @@ fn add_minimal_sets(
         found.extend(set);
     }
     Ok(())
+}
+
+/// The state of the search for minimal sets, before it looks for one more.
+struct SetSearch<'a> {
+    suspects: &'a [Suspect],
+    /// The faults of the minimal sets found so far.
+    found: &'a BTreeSet<FaultId>,
+    /// The candidates that are neither necessary nor in one of those sets.
+    remaining: &'a BTreeSet<FaultId>,
+    with_all_faults: Shows,
+}
+
+impl SetSearch<'_> {
+    /// Returns whether the search can stop early. It can if the `causes` so far explain the finding
+    /// and the trace supports one of them strongly, but supports the remaining candidates only
+    /// weakly.
+    fn is_explained(
+        &self,
+        causes: &Causes,
+        rerun_without: &mut RerunWithout<'_>,
+    ) -> Result<bool, Unknown> {
+        let is_strong = |fault: &FaultId| self.suspects.contains(&(*fault, Strength::Strong));
+        if self.remaining.iter().any(is_strong) {
+            return Ok(false);
+        }
+        // A minimal set is already known to reproduce the finding.
+        if !self.found.is_empty() {
+            return Ok(self.found.iter().any(is_strong));
+        }
+        // All causes so far are necessary faults. A rerun has to show that they are also sufficient.
+        if !causes.keys().any(is_strong) {
+            return Ok(false);
+        }
+        Ok(rerun_without(self.remaining)? >= self.with_all_faults)
+    }
+
+    /// Returns whether the remaining candidates contain another minimal set. With the earlier sets
+    /// omitted, the finding must recur with the remaining candidates, and not without them.
+    fn has_another_set(&self, rerun_without: &mut RerunWithout<'_>) -> Result<bool, Unknown> {
+        if self.remaining.is_empty() {
+            return Ok(false);
+        }
+        let recurs_with_remaining = rerun_without(self.found)? >= self.with_all_faults;
+        if !recurs_with_remaining {
+            return Ok(false);
+        }
+        let found_and_remaining = self.found.union(self.remaining).copied().collect();
+        Ok(rerun_without(&found_and_remaining)? < self.with_all_faults)
+    }
 }
 
 /// Returns the faults that are necessary for the finding: omitting just that fault makes the rerun

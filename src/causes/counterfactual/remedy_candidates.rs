@@ -66,13 +66,17 @@ pub(super) fn candidate_changes(session: &Session, scenario: &Scenario) -> Vec<C
         let has_breaker = switches.contains(&(BREAKER, true));
         add_settings(&mut changes, session, scenario, has_breaker);
     }
-    changes.retain(|change| {
-        !removes_protection(change, scenario)
-            && !adds_too_few_nodes(change, scenario)
-            && change.affects(session)
-            && keeps_quorum_overlap(change, scenario)
-    });
+    changes.retain(|change| is_worth_trying(change, session, scenario));
     changes
+}
+
+fn is_worth_trying(change: &Change, session: &Session, scenario: &Scenario) -> bool {
+    let can_help_only_by_chance =
+        removes_protection(change, scenario) || adds_too_few_nodes(change, scenario);
+    if can_help_only_by_chance {
+        return false;
+    }
+    change.affects(session) && keeps_quorum_overlap(change, scenario)
 }
 
 /// Lists the switches that a remedy may toggle, each with whether it is on.
@@ -143,7 +147,7 @@ fn removes_protection(change: &Change, scenario: &Scenario) -> bool {
 }
 
 /// Returns whether `change` adds nodes to a cluster that still does not survive the loss of its
-/// largest zone. That only changes which zone's failure stops it.
+/// largest zone. The added nodes then only change which zone the cluster cannot afford to lose.
 fn adds_too_few_nodes(change: &Change, scenario: &Scenario) -> bool {
     matches!(change, Change::Nodes(_))
         && !change.apply(scenario).is_some_and(|larger| tolerates_any_domain(&larger))

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::incremental_run::{Advance, IncrementalRun};
 use super::pin_fault_targets;
 use crate::causes::containment::QUORUM;
+use crate::causes::trace::index::cites_interference;
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_rerun::*;
 use crate::lab::{CustomProtocol, Scenario, Trial};
@@ -74,6 +75,13 @@ pub struct Answer {
     pub ruled: BTreeMap<&'static str, u32>,
 }
 
+impl Answer {
+    /// Returns whether the rerun has the original finding, or a similar one.
+    pub(crate) fn reproduces_finding(&self) -> bool {
+        self.shows != Shows::Nothing
+    }
+}
+
 /// The criteria for recognising a finding in a rerun.
 #[derive(Clone, Debug)]
 pub struct FindingCriteria {
@@ -115,8 +123,9 @@ impl FindingCriteria {
                 since = since.max(*cleared_at);
             }
         }
-        // A contained error has the grade `Deviation`, but no oracle reports such an error under
-        // that name.
+        // A finding about a contained error is synthetic, and its `property` is the mechanism's name.
+        // It can be recognised by its grade: `Deviation`, although no oracle with that name reports
+        // deviations.
         let is_mechanism = finding.grade == Severity::Deviation
             && oracles::find(property).is_none_or(|kind| kind.grade != Severity::Deviation);
         FindingCriteria {
@@ -356,9 +365,8 @@ impl Observer {
                 self.match_containment(record, mechanism);
             }
             // Treat a message lost to a fault or a stopped recipient as an error that the quorum
-            // masked. `because` then lists that reason as well as the send, so it has several
-            // entries.
-            EventKind::Withheld { .. } if record.because.len() > 1 => {
+            // masked.
+            EventKind::Withheld { .. } if cites_interference(record) => {
                 self.match_containment(record, QUORUM);
             }
             EventKind::Client(ClientReport::Called { call, .. }) => {

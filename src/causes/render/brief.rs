@@ -245,7 +245,7 @@ impl<'a> BriefWriter<'a> {
         let are_aborted = self.are_all_aborted();
         let failure_text = match outage_size {
             Some(size) if size.requests > 0 => outage::describe(session, size, are_aborted),
-            _ if explain_pending_request::is_of_one(chain) => statements::of_pending(finding),
+            _ if chain.explains_pending_request() => statements::of_pending(finding),
             _ => findings::failure_text(session, finding, &self.values),
         };
         let broken_rule = self.broken_rule(finding);

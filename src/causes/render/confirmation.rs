@@ -6,7 +6,6 @@
 
 use crate::causes::analysis::Reruns;
 use crate::causes::chain::{Chain, Confirmed};
-use crate::causes::explain_pending_request;
 use crate::english;
 use crate::lab::Session;
 use crate::oracles::client_harm::Harm;
@@ -53,7 +52,7 @@ impl Chain {
 
     fn describe_no_cause(&self, session: &Session) -> String {
         // A request that is still pending is explained from the trace alone.
-        if explain_pending_request::is_of_one(self) {
+        if self.explains_pending_request() {
             return "The trace points to no fault, and no rerun has checked this yet.".to_owned();
         }
         match session.scenario().network.loss {

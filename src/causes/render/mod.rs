@@ -27,7 +27,6 @@ use conditions::{error_name, is_reaction, is_term};
 
 use super::chain::{Chain, Containment};
 use super::containment::is_always_on;
-use super::explain_pending_request;
 use crate::english;
 use crate::lab::{Fault, Session};
 use crate::mechanisms;
@@ -141,10 +140,11 @@ impl Chain {
 
     /// Returns the harm that the finding reports, or `None` for an error or a pending request.
     fn harm_done(&self) -> Option<Harm> {
-        if explain_pending_request::is_of_one(self) { None } else { Harm::of(&self.finding) }
+        if self.explains_pending_request() { None } else { Harm::of(&self.finding) }
     }
 
-    /// Returns whether a fault is blamed for harm, but no error leads from the one to the other.
+    /// Returns whether a fault is blamed for harm to clients, but none of the chain's errors
+    /// explains how the fault led to that harm.
     pub(crate) fn has_gap(&self, session: &Session) -> bool {
         let Some(harm) = self.harm_done() else { return false };
         if self.faults.is_empty() {
@@ -174,7 +174,8 @@ impl Chain {
     /// Returns a sentence on which mechanism contained the error or limited the failure, if any
     /// did.
     pub(crate) fn containment_sentence(&self) -> Option<String> {
-        if Harm::of(&self.finding).is_some() {
+        let is_client_visible = Harm::of(&self.finding).is_some();
+        if is_client_visible {
             let names = self.limiting_mechanisms();
             if names.is_empty() {
                 return None;

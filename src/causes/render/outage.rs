@@ -28,17 +28,28 @@ pub(super) fn describe(session: &Session, size: OutageSize, are_aborted: bool) -
         Harm::Unanswered | Harm::Failed => counts.failed(),
         _ => return text,
     };
-    if u64::from(total) > requests {
-        // Say what the larger total includes. The chart's total of slow requests also counts
-        // overdue ones that have not finished, which `counts.slow` does not.
-        let scope = match harm {
-            Harm::Slow if u64::from(counts.slow) == requests => "with those still waiting",
-            Harm::Slow if total > counts.slow => "in the whole run, with those still waiting",
-            // The statement says "time out", but the total counts every kind of failure.
-            Harm::Unanswered => "fail in the whole run",
-            _ => "in the whole run",
-        };
-        text.statement = format!("{} ({} {scope})", text.statement, english::thousands(total));
+    if u64::from(total) <= requests {
+        return text;
     }
+
+    let scope = match harm {
+        Harm::Slow => scope_of_slow_total(requests, counts.slow.into(), total.into()),
+        // The statement says "time out", but the total counts every kind of failure.
+        Harm::Unanswered => "fail in the whole run",
+        _ => "in the whole run",
+    };
+    text.statement = format!("{} ({} {scope})", text.statement, english::thousands(total));
     text
+}
+
+/// Says why the chart's `total` of slow requests is larger than the number `in_outage`. The total
+/// consists of the slow requests of the whole run that have `finished`, and the overdue ones.
+const fn scope_of_slow_total(in_outage: u64, finished: u64, total: u64) -> &'static str {
+    if finished == in_outage {
+        "with those still waiting"
+    } else if total > finished {
+        "in the whole run, with those still waiting"
+    } else {
+        "in the whole run"
+    }
 }

@@ -41,8 +41,8 @@ impl Sharing {
         Some(Sharing { graph, traffic, harmed_count: harmed.len() as f64, faulty })
     }
 
-    /// Returns the sentence for an error that held up the requests with `harm`, if it is about a
-    /// resource that other requests have used up.
+    /// Returns one of the two sentences, if `fact` is about a shared resource that other requests
+    /// have used up. `harm` is what the affected requests suffered.
     pub fn sentence(&self, fact: &Fact, harm: Harm) -> Option<String> {
         let resource = self.resource(fact)?;
         let verb = match harm {
@@ -50,7 +50,7 @@ impl Sharing {
             Harm::Partial => "are incomplete",
             _ => "fail",
         };
-        if self.harms_more_than(self.dependent_requests()) {
+        if self.harms_independent_requests() {
             let names = self.faulty.iter().map(|service| &self.graph.parts[*service].name);
             let faulty = english::list(names, "or");
             return Some(format!(
@@ -90,6 +90,12 @@ impl Sharing {
             }
             _ => return None,
         })
+    }
+
+    /// Returns whether requests were harmed although they call no faulty service. For example, about
+    /// 100 requests call the faulty db, but 300 fail.
+    fn harms_independent_requests(&self) -> bool {
+        self.harms_more_than(self.dependent_requests())
     }
 
     /// Returns whether clearly more requests were harmed than `expected`. A random count has a

@@ -143,7 +143,7 @@ impl<'a> CausalGraph<'a> {
 
         // The node's latest role change or suspicion, and its latest restart, set the conditions.
         let Some(node) = action.who else { return };
-        for table in [&self.index.states, &self.index.boots] {
+        for table in [self.index.role_changes_and_suspicions(), self.index.restarts()] {
             if let Some(latest) = Index::last_before(table, node, action.id) {
                 edges.push(Edge::indirect(latest));
             }
@@ -158,7 +158,12 @@ impl<'a> CausalGraph<'a> {
         let send = first_cause(delivery)?;
 
         // Find the sender's own suspicion of the same node, which it may in turn have learned.
-        let ids = Index::recent(&self.index.states, sender, self.memory, (Instant::ZERO, send));
+        let ids = Index::recent(
+            self.index.role_changes_and_suspicions(),
+            sender,
+            self.memory,
+            (Instant::ZERO, send),
+        );
         let at_sender =
             ids.filter_map(|id| self.record(id)).find(|record| record.what == suspicion.what)?;
         Some(self.original_suspicion(at_sender).unwrap_or(at_sender.id))
@@ -175,8 +180,12 @@ impl<'a> CausalGraph<'a> {
             return None;
         }
         let node = record.who?;
-        let mut changes =
-            Index::recent(&self.index.lives, node, self.memory, (cause.at, record.id));
+        let mut changes = Index::recent(
+            self.index.process_state_changes(),
+            node,
+            self.memory,
+            (cause.at, record.id),
+        );
         changes.find(|id| {
             self.record(*id)
                 .is_some_and(|change| matches!(change.what, EventKind::Life(ProcessState::Paused)))
@@ -206,13 +215,11 @@ impl<'a> CausalGraph<'a> {
                 CausalParent::Of(_) => self.timer_shift_edge(cause, expiry),
                 CausalParent::LackOf(_) => self.missing_message_edge(cause, expiry, wait),
             };
-            let Some(mut edge) = edge else { continue };
-            // If the node that a client contacted had stopped, other stopped nodes are not direct
-            // causes of the timeout.
-            if let Some(recipient) = stopped_recipient {
-                edge.is_indirect |= is_state_change_of_other_node(cause, recipient);
-            }
-            edges.push(edge);
+            let Some(edge) = edge else { continue };
+            // If a client timed out on n1 while n1 was down, a crash of n2 is no direct cause.
+            let is_unrelated_stop = stopped_recipient
+                .is_some_and(|recipient| is_state_change_of_other_node(cause, recipient));
+            edges.push(if is_unrelated_stop { Edge::indirect(edge.cause) } else { edge });
         }
     }
 

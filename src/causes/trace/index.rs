@@ -1,11 +1,7 @@
 //! Access to a run's trace, with indexes by record ID, request, node and fault.
 //!
-//! A fault acts through *primitives*, such as "drop the messages on this link". Some public names
-//! use older terms: a `lever` is a primitive, it is `pulled` when it is applied, a `withheld`
-//! message is a dropped one, and `noise` is the normal message latency.
-//!
-//! Likewise, a `call` is a client's request, `lives` are changes of process state, and `lists` are
-//! membership configurations.
+//! A fault acts through *primitives*, such as "drop the messages on this link". The trace records
+//! each one that is applied as `EventKind::Pulled`.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -99,6 +95,9 @@ pub fn noise(network: &NetworkSpec) -> Span {
     longest.max().unwrap_or_default()
 }
 
+/// The IDs of some of each node's records, oldest first.
+type RecordsByNode = BTreeMap<Address, Vec<EventId>>;
+
 /// Lookup tables over a run's trace.
 #[derive(Clone, Debug, Default)]
 pub struct Index {
@@ -138,6 +137,22 @@ impl Index {
     /// Returns the map from each record that injects, applies or heals a fault to that fault.
     pub(crate) const fn fault_records(&self) -> &BTreeMap<EventId, FaultId> {
         &self.levers
+    }
+
+    pub(super) const fn role_changes_and_suspicions(&self) -> &RecordsByNode {
+        &self.states
+    }
+
+    pub(super) const fn restarts(&self) -> &RecordsByNode {
+        &self.boots
+    }
+
+    pub(super) const fn process_state_changes(&self) -> &RecordsByNode {
+        &self.lives
+    }
+
+    pub(super) const fn dropped_messages(&self) -> &RecordsByNode {
+        &self.withheld
     }
 
     /// Indexes all stored records before `end`.
@@ -196,11 +211,10 @@ impl Index {
             EventKind::Life(process_state) => {
                 self.index_process_state(memory, record, *process_state);
             }
-            // The first cause of a message is its send. Any other cause interfered with it.
-            EventKind::Delivered { .. } if record.because.len() > 1 => {
+            EventKind::Delivered { .. } if cites_interference(record) => {
                 push(&mut self.late, node, record.id);
             }
-            EventKind::Withheld { from, .. } if record.because.len() > 1 => {
+            EventKind::Withheld { from, .. } if cites_interference(record) => {
                 push(&mut self.withheld, node, record.id);
                 push(&mut self.withheld, Some(*from), record.id);
             }
@@ -341,12 +355,18 @@ pub(crate) fn first_cause(record: &Record) -> Option<EventId> {
     record.because.first().map(|cause| cause.id())
 }
 
+/// Returns whether the record of a delivered or dropped message cites something that delayed or
+/// dropped it, such as a fault. Its first cause is always the send.
+pub(crate) fn cites_interference(record: &Record) -> bool {
+    record.because.len() > 1
+}
+
 fn cites_clock_fault(memory: &dyn Memory, record: &Record) -> bool {
     let mut causes = record.because.iter().filter_map(|cause| memory.record(cause.id()));
     causes.any(|cause| matches!(applied_primitive(cause), Some(FaultPrimitive::Clock { .. })))
 }
 
-fn push(table: &mut BTreeMap<Address, Vec<EventId>>, node: Option<Address>, id: EventId) {
+fn push(table: &mut RecordsByNode, node: Option<Address>, id: EventId) {
     if let Some(node) = node {
         table.entry(node).or_default().push(id);
     }

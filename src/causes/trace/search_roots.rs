@@ -56,9 +56,14 @@ impl<'a> CausalGraph<'a> {
             Subject::Node(node) if raised_at != Some(node) => {
                 self.add_missed_messages(node, finding, roots);
             }
-            // Do the same for every node that has lost a message (`withheld`) or stopped (`lives`).
+            // Do the same for every node that has lost a message or stopped.
             Subject::World => {
-                for node in self.index.withheld.keys().chain(self.index.lives.keys()) {
+                for node in self
+                    .index
+                    .dropped_messages()
+                    .keys()
+                    .chain(self.index.process_state_changes().keys())
+                {
                     self.add_missed_messages(*node, finding, roots);
                 }
             }
@@ -88,7 +93,8 @@ impl<'a> CausalGraph<'a> {
             Some(first_evidence) => first_evidence.at,
             None => Instant(finding.at.0.saturating_sub(LOOK_BACK.0)),
         };
-        let drops = Index::recent(&self.index.withheld, node, self.memory, (since, finding.event));
+        let drops =
+            Index::recent(self.index.dropped_messages(), node, self.memory, (since, finding.event));
         roots.extend(drops.take(DROPPED_ROOTS_MAX).map(Edge::direct));
         if let Some(downtime) = self.recent_downtime(node, since, finding.event) {
             roots.push(Edge::direct(downtime));
@@ -98,7 +104,12 @@ impl<'a> CausalGraph<'a> {
     /// If `node` was paused or down at some time between `since` and record `end`, and for longer
     /// than the normal message latency, returns its latest change of process state.
     fn recent_downtime(self, node: Address, since: Instant, end: EventId) -> Option<EventId> {
-        let ids = Index::recent(&self.index.lives, node, self.memory, (Instant::ZERO, end));
+        let ids = Index::recent(
+            self.index.process_state_changes(),
+            node,
+            self.memory,
+            (Instant::ZERO, end),
+        );
         let mut changes = ids.filter_map(|id| self.record(id));
         let latest = changes.next()?;
         let downtime = match latest.what {
@@ -143,7 +154,7 @@ impl<'a> CausalGraph<'a> {
     }
 
     fn last_restart_with_lost_writes(self, node: Address, end: EventId) -> Option<EventId> {
-        let ids = Index::recent(&self.index.boots, node, self.memory, (Instant::ZERO, end));
+        let ids = Index::recent(self.index.restarts(), node, self.memory, (Instant::ZERO, end));
         let mut restarts = ids.filter_map(|id| self.record(id));
         let restart = restarts.find(|boot| writes_lost_at_boot(self.memory, boot).is_some())?;
         Some(restart.id)

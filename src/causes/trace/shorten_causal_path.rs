@@ -54,7 +54,7 @@ pub(crate) fn best_path(
 pub(crate) fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
     let [first, between @ .., last] = path else { return path.to_vec() };
     let mut middle: Vec<&Record> = between.iter().filter_map(|id| memory.record(*id)).collect();
-    middle.retain(|record| informativeness(record) > 0);
+    middle.retain(|record| informativeness(record) != Informativeness::NotWorthShowing);
     // Drop the least informative records until the rest fit between the two ends.
     while middle.len() > PATH_LENGTH_MAX - 2
         && let Some(least) = middle.iter().position_min_by_key(|record| informativeness(record))
@@ -68,26 +68,39 @@ pub(crate) fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId
     shortened
 }
 
-/// Returns how informative a trace record is in a causal path shown to the user. 0 means that it is
-/// not worth showing.
-///
-/// Losses rank highest: a dropped message, a change of process state, or lost disk writes. Then
-/// come protocol events, timeouts, client reports and recoveries, and deliveries.
-pub(crate) fn informativeness(record: &Record) -> u8 {
+/// How informative a trace record is in a causal path shown to the user, from least to most.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Informativeness {
+    NotWorthShowing,
+    Delivery,
+    ClientReportOrRecovery,
+    Timeout,
+    ProtocolEvent,
+    /// A dropped message, a change of process state, or lost disk writes.
+    Loss,
+}
+
+pub(crate) fn informativeness(record: &Record) -> Informativeness {
     match &record.what {
-        EventKind::Withheld { .. } | EventKind::Life(_) | EventKind::Forgot { .. } => 5,
+        EventKind::Withheld { .. } | EventKind::Life(_) | EventKind::Forgot { .. } => {
+            Informativeness::Loss
+        }
         EventKind::Noted(
             ProtocolEvent::Role { .. }
             | ProtocolEvent::Suspects(_)
             | ProtocolEvent::Voted { .. }
             | ProtocolEvent::Other(..),
-        ) => 4,
+        ) => Informativeness::ProtocolEvent,
         EventKind::Fired { timer } => match TimerPurpose::of(timer) {
-            Some(TimerPurpose::Heartbeat | TimerPurpose::Arrival | TimerPurpose::Retry) => 0,
-            _ => 3,
+            Some(TimerPurpose::Heartbeat | TimerPurpose::Arrival | TimerPurpose::Retry) => {
+                Informativeness::NotWorthShowing
+            }
+            _ => Informativeness::Timeout,
         },
-        EventKind::Client(_) | EventKind::Booted | EventKind::Healed(_) => 2,
-        EventKind::Delivered { .. } => 1,
-        _ => 0,
+        EventKind::Client(_) | EventKind::Booted | EventKind::Healed(_) => {
+            Informativeness::ClientReportOrRecovery
+        }
+        EventKind::Delivered { .. } => Informativeness::Delivery,
+        _ => Informativeness::NotWorthShowing,
     }
 }

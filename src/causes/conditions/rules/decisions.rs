@@ -96,7 +96,8 @@ impl Decisions {
         let decided =
             ConditionKind::Decided { kind, concerns_failure, has_request: request.is_some() };
         let mut fact = Fact { peer: kind.peer(), ..Fact::at_node(node, decided) };
-        let key = request.map_or(0, request_key);
+        // The event's detail identifies the request that the decision is about, or is 0 for none.
+        let request_id = request.map_or(0, request_key);
 
         match kind {
             DecisionKind::SplitsVote(_) => {
@@ -105,7 +106,7 @@ impl Decisions {
             }
             // `on_transaction_end` fills in when the doubt ends.
             DecisionKind::StaysInDoubt(_) => {
-                log.in_doubt_until.insert((node, key), None);
+                log.in_doubt_until.insert((node, request_id), None);
             }
             // The primary drops client requests, so blame the forwarding on that fault.
             DecisionKind::ForwardsRequest(primary)
@@ -120,7 +121,7 @@ impl Decisions {
             }
             _ => {}
         }
-        log.add_sample(fact, record, record.at, key);
+        log.add_sample(fact, record, record.at, request_id);
     }
 
     /// Ends the doubt of `node` about a transaction. If the transaction is in the focus, also logs
@@ -137,7 +138,7 @@ impl Decisions {
         if let Some(end) = log.in_doubt_until.get_mut(&(node, request_key(transaction))) {
             end.get_or_insert(record.at);
         }
-        // If the failure is an abort, that abort is no explanation of it.
+        // If the failure being explained is the abort itself, logging the abort would only restate it.
         if focus.is_abort || !focus.requests.contains(&transaction) {
             return;
         }
@@ -179,7 +180,7 @@ fn can_explain_failure(observation: &Observation<'_>, node: Address, decision: D
             is_final && focus.key == Some(key)
         }
         D::ForgetsDelete { key, .. } => focus.key == Some(key) && focus.nodes.contains(&node),
-        // If the failure happened to one node (the victim), log only the suspicions of that node.
+        // If the failure happened to one node (the victim), log only the timeouts on that node.
         kind if is_suspicion(kind) => focus.victim.is_none() || kind.peer() == focus.victim,
         _ => true,
     }

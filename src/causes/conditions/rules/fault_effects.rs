@@ -13,11 +13,16 @@ use crate::sim::{
     Address, DecisionKind, EventKind, FaultId, FaultPrimitive, Instant, ProcessState, Record,
 };
 
+/// What is needed to detect that a fault's first crash comes late, as with a memory leak.
+#[derive(Debug)]
+struct FaultHistory {
+    began: Instant,
+    has_caused_crash: bool,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct FaultEffects {
-    /// The start time of each fault, used to detect a delayed crash, such as one from a memory
-    /// leak. Set to `None` at the fault's first crash, so that only that crash is logged.
-    onsets: SmallMap<FaultId, Option<Instant>>,
+    histories: SmallMap<FaultId, FaultHistory>,
     /// The `ClockDrift` states that have not ended.
     drifts: OpenStates,
     /// The fault that has set back or slowed down each node's clock.
@@ -53,7 +58,9 @@ impl FaultEffects {
         primitive: &FaultPrimitive,
         log: &mut ConditionLog,
     ) {
-        self.onsets.entry(fault).or_insert(Some(record.at));
+        self.histories
+            .entry(fault)
+            .or_insert(FaultHistory { began: record.at, has_caused_crash: false });
 
         // Log a clock jump at once. If its effect is that something does not happen, no later
         // record will cite it.
@@ -73,10 +80,12 @@ impl FaultEffects {
     fn on_crash(&mut self, observation: &Observation<'_>, node: Address, log: &mut ConditionLog) {
         let Observation { record, cluster, .. } = *observation;
         let Some(fault) = cluster.fault_cited_by(record) else { return };
-        let Some(onset) = self.onsets.get_mut(&fault) else { return };
-        let is_delayed = onset.is_some_and(|onset| onset < record.at);
-        *onset = None;
-        if is_delayed {
+        let Some(history) = self.histories.get_mut(&fault) else { return };
+        if history.has_caused_crash {
+            return;
+        }
+        history.has_caused_crash = true;
+        if history.began < record.at {
             let fact = Fact::at_node(node, ConditionKind::LateCrash);
             log.add_event(fact.caused_by(Some(fault)), record);
         }

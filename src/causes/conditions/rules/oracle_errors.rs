@@ -75,18 +75,23 @@ fn fact_of(finding: &Finding, observation: &Observation<'_>) -> Option<Fact> {
 /// Returns which failures an oracle finding can help to explain, and its importance. Returns `None`
 /// if the finding is itself a failure or only a symptom.
 fn relevance_of(finding: &Finding) -> Option<Relevance> {
-    Some(match (finding.grade, finding.property) {
+    match finding.grade {
         // A breach violates a safety invariant of the protocol.
-        (Severity::Breach, _) => safety(Importance::Supporting),
-        (Severity::Failure | Severity::Stall, _) | (_, "proven culprit") => return None,
-        // The rest are deviations: errors that correct protocols routinely recover from.
-        (_, "no leader" | "overloaded" | "locked out" | "in doubt") => liveness(Importance::Key),
-        (_, "impaired") => both(Importance::Key),
-        (_, "gray failure" | "false alarm") => liveness(Importance::Minor),
-        (_, "lacks acknowledged data" | "stale write" | "two leaders") => {
-            safety(Importance::Supporting)
-        }
-        (_, "diverged log" | "stale leader") => safety(Importance::Minor),
+        Severity::Breach => Some(safety(Importance::Supporting)),
+        Severity::Failure | Severity::Stall => None,
+        Severity::Deviation => relevance_of_deviation(finding.property),
+    }
+}
+
+/// Like `relevance_of`, for an error that correct protocols routinely recover from.
+fn relevance_of_deviation(property: &str) -> Option<Relevance> {
+    Some(match property {
+        "proven culprit" => return None,
+        "no leader" | "overloaded" | "locked out" | "in doubt" => liveness(Importance::Key),
+        "impaired" => both(Importance::Key),
+        "gray failure" | "false alarm" => liveness(Importance::Minor),
+        "lacks acknowledged data" | "stale write" | "two leaders" => safety(Importance::Supporting),
+        "diverged log" | "stale leader" => safety(Importance::Minor),
         _ => both(Importance::Supporting),
     })
 }

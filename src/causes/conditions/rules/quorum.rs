@@ -29,21 +29,11 @@ impl Rule for Quorum {
     fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
         let Observation { record, cluster, .. } = *observation;
         let needs_update = match (&record.what, record.who) {
-            // Re-evaluate when a node coordinates its first request.
             (EventKind::Delivered { from: Address::Client(_), .. }, Some(node)) => {
-                if !cluster.protocol.is_leaderless {
-                    return;
-                }
-                self.coordinators.insert(node)
+                self.add_coordinator(cluster, node)
             }
-            // Re-evaluate the quorum when a node becomes leader or primary. Skip a new proposer: a
-            // blockchain may have a different one for every block.
-            (EventKind::Noted(ProtocolEvent::Role { role, .. }), _) if role.leads() => {
-                role.is_alone()
-            }
-            // A node that steps down may end its own `Minority` condition.
-            (EventKind::Noted(ProtocolEvent::Role { .. }), node) => {
-                cluster.has_changed || self.open.keys().any(|fact| fact.node == node)
+            (EventKind::Noted(ProtocolEvent::Role { role, .. }), node) => {
+                self.is_relevant_role_change(cluster, node, *role)
             }
             _ => cluster.has_changed,
         };
@@ -56,6 +46,30 @@ impl Rule for Quorum {
 }
 
 impl Quorum {
+    /// Notes that `node` has received a client's request. Returns whether that makes it a new
+    /// coordinator, which happens only in a leaderless protocol.
+    fn add_coordinator(&mut self, cluster: &Cluster, node: Address) -> bool {
+        if !cluster.protocol.is_leaderless {
+            return false;
+        }
+        self.coordinators.insert(node)
+    }
+
+    /// Returns whether the quorum must be evaluated again now that `node` has taken on `role`.
+    fn is_relevant_role_change(
+        &self,
+        cluster: &Cluster,
+        node: Option<Address>,
+        role: Role,
+    ) -> bool {
+        if role.leads() {
+            // Skip other leading roles: a blockchain may have a new proposer for every block.
+            return role.is_leader_or_primary();
+        }
+        // A node that steps down may end its own `Minority` condition.
+        cluster.has_changed || self.open.keys().any(|fact| fact.node == node)
+    }
+
     fn quorum_facts(&self, cluster: &Cluster) -> Vec<Fact> {
         let Some(connectivity) = Connectivity::of(cluster) else { return Vec::new() };
         if connectivity.reachable.len() >= connectivity.needed {
@@ -65,7 +79,7 @@ impl Quorum {
             return facts;
         }
 
-        // The rule in `leadership.rs` reports this case.
+        // The rule in `leadership.rs` reports an unavailable coordinator.
         if connectivity.lacks_only_coordinator() {
             return Vec::new();
         }
@@ -82,7 +96,7 @@ impl Quorum {
         let Connectivity { cluster, needed, .. } = *connectivity;
         let mut facts = Vec::new();
         for &node in &connectivity.voters {
-            let role = cluster.role(node).filter(|role| role.is_alone());
+            let role = cluster.role(node).filter(|role| role.is_leader_or_primary());
             let coordinates = role.is_some() || self.coordinators.contains(&node);
             let reachable = connectivity.reachable_from(node).len();
             // A stopped node reaches 0 voters, and a running one reaches at least itself.

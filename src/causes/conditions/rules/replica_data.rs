@@ -165,8 +165,9 @@ impl Replicas {
         }
         let write = value.and_then(|value| self.writes.get(&value)).map(|write| write.request);
 
-        // Log only the read that exposed the violation. That read is the last record in the
-        // finding's evidence, unless the oracle only noticed a passed deadline at that record.
+        // The read that exposed the violation is the last record of the evidence. An oracle may also
+        // cite an unrelated read last, if that is when it noticed that a deadline had passed. So
+        // check that the read is one of the failure's requests too.
         let exposes_violation =
             focus.evidence.last() == Some(&record.id) && focus.requests.contains(&read);
         if exposes_violation && let Op::Read { key } = op {
@@ -205,7 +206,7 @@ impl Replicas {
         let Observation { record, focus, .. } = *observation;
         let Some(node) = record.who else { return };
         let Some(write) = self.writes.get_mut(&value) else { return };
-        // Replication repeats a timestamp many times. Only a higher one is news.
+        // Replication repeats a timestamp many times. Ignore it unless it is higher than before.
         if write.timestamp.is_some_and(|highest| timestamp <= highest) {
             return;
         }

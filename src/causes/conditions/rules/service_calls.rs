@@ -221,25 +221,13 @@ impl Services {
     ) {
         let record = observation.record;
         let FailedCall { caller, instance, reason, .. } = failure;
-        let is_timeout = matches!(reason, CallFailure::Timeout | CallFailure::Deadline);
-        if is_timeout || reason == CallFailure::PoolTimeout {
+        if failure.is_timeout() || reason == CallFailure::PoolTimeout {
             self.log_pool_waits(record, caller, log);
         }
 
-        if let Some(callee) = instance {
-            self.log_pool_waits(record, callee, log);
-            let timed_out = if is_timeout {
-                self.calls.time_out_oldest(caller, callee, record.at)
-            } else {
-                None
-            };
-            match timed_out {
-                Some(call) => self.on_timeout(observation, call, log),
-                None => self.log_failure(observation, failure, log),
-            }
-            self.log_stuck_workers(observation, callee, log);
-        } else {
-            self.log_failure(observation, failure, log);
+        match instance {
+            Some(callee) => self.on_sent_attempt_failed(observation, failure, callee, log),
+            None => self.log_failure(observation, failure, log),
         }
 
         // Remember the calls that no instance accepted, so that `on_retry` ignores their retries.
@@ -247,6 +235,28 @@ impl Services {
         if is_unaccepted && let Some(handler) = first_cause(record) {
             self.unaccepted_calls.insert(handler);
         }
+    }
+
+    /// Handles the failure of an attempt that was sent to the instance `callee`.
+    fn on_sent_attempt_failed(
+        &mut self,
+        observation: &Observation<'_>,
+        failure: FailedCall,
+        callee: Address,
+        log: &mut ConditionLog,
+    ) {
+        let record = observation.record;
+        self.log_pool_waits(record, callee, log);
+        let timed_out = if failure.is_timeout() {
+            self.calls.time_out_oldest(failure.caller, callee, record.at)
+        } else {
+            None
+        };
+        match timed_out {
+            Some(call) => self.on_timeout(observation, call, log),
+            None => self.log_failure(observation, failure, log),
+        }
+        self.log_stuck_workers(observation, callee, log);
     }
 
     fn on_timeout(&self, observation: &Observation<'_>, call: Call, log: &mut ConditionLog) {
@@ -259,7 +269,9 @@ impl Services {
             self.graph.of(callee).is_some_and(|service| service.often_exceeds(timeout));
         // A client's timeout on a healthy service is only a symptom, unless the service's own work
         // often takes longer than the timeout.
-        if caller.is_node() || !is_healthy || is_too_slow {
+        let is_from_client = !caller.is_node();
+        let is_mere_symptom = is_from_client && is_healthy && !is_too_slow;
+        if !is_mere_symptom {
             let kind = ConditionKind::Timeouts { impairment, is_partitioned, timeout };
             log.add_event(Fact::between(callee, caller, kind), record);
             self.log_blocked_workers(record, call, log);
@@ -458,4 +470,10 @@ struct FailedCall {
     /// The instance to which the attempt was sent, if it was sent.
     instance: Option<Address>,
     reason: CallFailure,
+}
+
+impl FailedCall {
+    const fn is_timeout(self) -> bool {
+        matches!(self.reason, CallFailure::Timeout | CallFailure::Deadline)
+    }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::messages_and_requests::describe_drop;
+use super::messages::describe_drop;
 use super::{Narrator, SentenceContext, SentenceWriter};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::request_fates::AttemptOutcome;

@@ -14,7 +14,8 @@ pub(super) const SENTENCES: &[SentenceWriter] = &[capacity_sentence];
 
 /// The measurements that the sentence describes.
 struct Overload {
-    /// The node that they are from, or `None` if they are from all nodes.
+    /// The node that fell furthest behind. `None` if all nodes were overloaded about equally, in
+    /// which case `seconds` pools their measurements.
     node: Option<Address>,
     /// The rates in each second of the overload.
     seconds: Vec<Rates>,
@@ -44,30 +45,54 @@ fn capacity_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Opti
     let arrived = Spread::of(&seconds, |rates| rates.arrived)?;
     let handled = Spread::of(&seconds, |rates| rates.handled)?;
 
-    // Name the only overloaded node, the worst of several, or all of them if they are alike.
-    let subject = match node {
-        _ if overloads.len() == 1 => context.all_nodes.clone(),
-        Some(node) => narrator.format_nodes([node]),
-        // Several nodes share one name if they are a whole service.
-        None if context.node_count == 1 => format!("each instance of {}", context.all_nodes),
-        None => format!("each of {}", context.all_nodes),
+    let meanwhile = while_unavailable(narrator, unavailable);
+    let subject = if overloads.len() == 1 {
+        context.all_nodes.clone()
+    } else {
+        name_one_or_each(narrator, context, node)
     };
     let load = describe_load(&arrived, handled.mean, *bottleneck);
     let unit = match bottleneck {
         Bottleneck::Messages | Bottleneck::Consumers => "messages",
         Bottleneck::Requests | Bottleneck::Dependency => "requests",
     };
-    let capacity = match (handled.mean, bottleneck) {
-        (0, Bottleneck::Consumers) => "its consumers finish hardly any".to_owned(),
-        (rate, Bottleneck::Consumers) => {
-            format!("its consumers finish only about {}", rounded(rate))
-        }
-        (0, _) => "completes hardly any".to_owned(),
-        (rate, Bottleneck::Dependency) => format!("completes only about {}", rounded(rate)),
-        _ => format!("can handle only {}", describe_handled(&seconds)?),
-    };
-    let meanwhile = while_unavailable(narrator, unavailable);
+    let capacity = describe_capacity(&seconds, handled.mean, *bottleneck)?;
     Some(format!("{meanwhile}{subject} gets {load} {unit} a second, but {capacity}"))
+}
+
+/// Names the subject of a sentence about several overloaded nodes: the `worst` if it stands out,
+/// and otherwise each of them.
+fn name_one_or_each(
+    narrator: &Narrator,
+    context: &SentenceContext<'_>,
+    worst: Option<Address>,
+) -> String {
+    if let Some(node) = worst {
+        return narrator.format_nodes([node]);
+    }
+    // Several nodes have a single name only if they are a whole service.
+    let is_whole_service = context.node_count == 1;
+    if is_whole_service {
+        format!("each instance of {}", context.all_nodes)
+    } else {
+        format!("each of {}", context.all_nodes)
+    }
+}
+
+/// Says how much work gets done in a second, as in `can handle only about 200`.
+fn describe_capacity(seconds: &[Rates], mean: u64, bottleneck: Bottleneck) -> Option<String> {
+    if mean == 0 {
+        let is_queue = bottleneck == Bottleneck::Consumers;
+        let verb = if is_queue { "its consumers finish" } else { "completes" };
+        return Some(format!("{verb} hardly any"));
+    }
+    Some(match bottleneck {
+        Bottleneck::Consumers => format!("its consumers finish only about {}", rounded(mean)),
+        Bottleneck::Dependency => format!("completes only about {}", rounded(mean)),
+        Bottleneck::Messages | Bottleneck::Requests => {
+            format!("can handle only {}", describe_handled(seconds)?)
+        }
+    })
 }
 
 /// Chooses the measurements of all nodes if these were overloaded alike, and otherwise those of the

@@ -71,7 +71,7 @@ fn no_quorum(rule: QuorumRule, needed: usize, total: usize) -> String {
             };
             format!("a {operation} needs {size}")
         }
-        // A reader expects a majority, so any other size has to be said.
+        // The user expects a quorum to be a majority, so state any other size.
         QuorumRule::Consensus if needed != total / 2 + 1 => {
             format!("no node can reach a quorum of {needed}")
         }
@@ -90,7 +90,9 @@ fn lost_quorum_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> O
 
     let rule = narrator.protocol.quorum_rule;
     let consequence = no_quorum(rule, *needed, *total);
-    if unavailable.is_empty() {
+    // The condition lists no unavailable node if the cluster is split and no side has a quorum.
+    let is_split = unavailable.is_empty();
+    if is_split {
         return Some(format!("the cluster is partitioned, and {consequence}"));
     }
     let cause = describe_impairments(narrator, unavailable);
@@ -176,7 +178,7 @@ fn membership_sentence(_: &Narrator, context: &SentenceContext<'_>) -> Option<St
 /// Describes a leader or other key node that is impaired, is not replaced, or acts after it has
 /// been replaced.
 fn leader_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option<String> {
-    let SentenceContext { node, peer, all_nodes, .. } = context;
+    let SentenceContext { node, peer, .. } = context;
     let terms = narrator.terms;
     Some(match &context.fact.kind {
         ConditionKind::RoleImpaired { role, impairment } => {
@@ -193,22 +195,13 @@ fn leader_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option
             format!("the {} {node} {state}{consequence}", terms.role(*role))
         }
         ConditionKind::HeartbeatsArrive { is_temporary } => {
-            let text = if narrator.protocol.lock_service.is_some() {
-                format!("{all_nodes} keeps asking to renew its lease, and no backup takes over")
-            } else if narrator.protocol.has_views {
-                format!("no backup's view timeout expires, so {all_nodes} is not replaced")
-            } else if context.fact.label.is_empty() {
-                format!("the heartbeats of {all_nodes} still arrive, so no other node takes over")
-            } else {
-                // Heartbeats have a label only in a protocol that is just a failure detector.
-                format!("the heartbeats of {all_nodes} still arrive, and raise no suspicion")
-            };
+            let text = describe_unnoticed_fault(narrator, context);
             if *is_temporary { format!("at first, {text}") } else { text }
         }
         ConditionKind::LateWrite { epoch, is_after_pause: true } => {
             format!("{node} resumes, and still sends a write from epoch {epoch}")
         }
-        ConditionKind::LateWrite { epoch, .. } => {
+        ConditionKind::LateWrite { epoch, is_after_pause: false } => {
             format!("a write that {node} made in epoch {epoch} arrives after that epoch has ended")
         }
         ConditionKind::DeposedLeader { role, .. } => {
@@ -219,6 +212,21 @@ fn leader_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option
         }
         _ => return None,
     })
+}
+
+/// Says why the other nodes do not react to a faulty node whose heartbeats still arrive.
+fn describe_unnoticed_fault(narrator: &Narrator, context: &SentenceContext<'_>) -> String {
+    let all_nodes = &context.all_nodes;
+    let uses_leases = narrator.protocol.lock_service.is_some();
+    if uses_leases {
+        format!("{all_nodes} keeps asking to renew its lease, and no backup takes over")
+    } else if narrator.protocol.has_views {
+        format!("no backup's view timeout expires, so {all_nodes} is not replaced")
+    } else if context.fact.is_leaderless_heartbeat() {
+        format!("the heartbeats of {all_nodes} still arrive, and raise no suspicion")
+    } else {
+        format!("the heartbeats of {all_nodes} still arrive, so no other node takes over")
+    }
 }
 
 /// Describes a delayed crash, a late heartbeat, or the wait until a crash is noticed.

@@ -10,7 +10,8 @@ mod capacity;
 mod data_and_clocks;
 mod error_ids;
 mod leaders_and_quorums;
-mod messages_and_requests;
+mod messages;
+mod services;
 
 pub(crate) use error_ids::{error_name, is_link, is_reaction, is_term};
 
@@ -140,6 +141,11 @@ impl Narrator {
         }
     }
 
+    /// Returns whether the scenario is a graph of services, as opposed to a cluster of replicas.
+    const fn has_services(&self) -> bool {
+        self.graph.is_some()
+    }
+
     /// Identifies the service of which a node is an instance, if the scenario has services.
     pub fn service(&self, node: Address) -> Option<usize> {
         Some(usize::from(self.graph.as_ref()?.of(node)?.first))
@@ -193,26 +199,23 @@ impl Narrator {
         };
         let mut writers = leaders_and_quorums::SENTENCES
             .iter()
-            .chain(messages_and_requests::SENTENCES)
+            .chain(messages::SENTENCES)
+            .chain(services::SENTENCES)
             .chain(attempts::SENTENCES)
             .chain(capacity::SENTENCES)
             .chain(data_and_clocks::SENTENCES);
         let text = writers.find_map(|write| write(self, &context)).unwrap_or_default();
 
-        // Prefix "for a while" to a state that affected few of the harmed requests, so that the
-        // user does not assume that it lasted. Sentences on load balancer rotation are exempt.
-        let is_brief_state = step.is_marginal() && step.main().state().is_some();
-        let is_about_rotation =
-            matches!(fact.kind, ConditionKind::InRotation(..) | ConditionKind::ReportedInRotation);
-        if is_brief_state && !is_about_rotation { format!("for a while, {text}") } else { text }
+        if needs_duration_caveat(step) { format!("for a while, {text}") } else { text }
     }
 
     /// Extends `statement`, which is about the node of an oracle's finding, to the other nodes of
-    /// the step.
+    /// the step. For example, it appends `(likewise n2 and n3)` to a statement about n1.
     pub fn extend_to_all(&self, step: &Step<'_>, statement: String) -> String {
         let fact = &step.main().fact;
         let mut nodes = step.nodes();
-        if nodes.len() < 2 || fact.peer.is_some() {
+        let is_about_pair = fact.peer.is_some();
+        if nodes.len() < 2 || is_about_pair {
             return statement;
         }
         // Only the finding that a node is impaired has a label, which names the impairment.
@@ -297,7 +300,8 @@ impl Narrator {
         if let Some(service) = self.whole_service(&nodes) {
             return service.to_owned();
         }
-        if self.graph.is_none() && nodes.len() > 1 && nodes.iter().all(|node| !node.is_node()) {
+        let are_several_clients = nodes.len() > 1 && nodes.iter().all(|node| !node.is_node());
+        if are_several_clients && !self.has_services() {
             return "clients".to_owned();
         }
         let mut names: Vec<String> = nodes.iter().map(Address::to_string).collect();
@@ -323,6 +327,16 @@ impl Narrator {
             return service.name.clone();
         }
         self.format_nodes(node)
+    }
+}
+
+/// Returns whether the sentence for `step` should begin with "for a while". That applies to a state
+/// that affected few of the harmed requests, which the user would otherwise assume to have lasted.
+fn needs_duration_caveat(step: &Step<'_>) -> bool {
+    let condition = step.main();
+    match condition.fact.kind {
+        ConditionKind::InRotation(..) | ConditionKind::ReportedInRotation => false,
+        _ => step.is_marginal() && condition.state().is_some(),
     }
 }
 

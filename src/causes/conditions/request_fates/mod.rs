@@ -11,28 +11,22 @@
 //! The rest are *harmed*: they failed, were slow or got an incomplete response. After the run,
 //! `AttemptLog::outcomes` summarises their attempts.
 
-use std::cmp::Reverse;
+mod summary;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 
-use super::condition_kind::ConditionKind;
-use super::condition_log::{Citation, Condition, Fact, Occurrence, Series, Support};
+use super::condition_log::Citation;
 use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
 use crate::lab::scenario::facts::{RefusedWrite, TimerPurpose};
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL, DELETED};
-use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, DropReason, EventId, EventKind, Instant,
     MessageSummary, Op, Outcome, Record, Span,
 };
-
-/// An explanation reports at most this many different outcomes of attempts.
-const OUTCOMES_MAX: usize = 2;
-/// An outcome is not reported if another failure is more than this many times as common.
-const RARITY_FACTOR: usize = 3;
 
 /// What became of one attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,22 +54,6 @@ impl AttemptOutcome {
             | AttemptOutcome::Shed
             | AttemptOutcome::Failed(_) => true,
             _ => false,
-        }
-    }
-
-    /// Returns whether attempts have this outcome in a healthy system too.
-    const fn is_routine(self) -> bool {
-        matches!(self, AttemptOutcome::TurnedAway | AttemptOutcome::Unharmed)
-    }
-
-    /// Returns a sort key that puts the most informative outcomes first. A timeout without a known
-    /// reason says little, and a routine outcome even less.
-    const fn vagueness(self) -> u8 {
-        match self {
-            AttemptOutcome::TimedOut(None) => 1,
-            AttemptOutcome::TurnedAway => 2,
-            AttemptOutcome::Unharmed => 3,
-            _ => 0,
         }
     }
 }
@@ -147,8 +125,9 @@ pub(crate) struct AttemptLog {
     may_decline: bool,
     runs_transactions: bool,
     requests: BTreeMap<Request, History>,
-    /// The requests that a client worked on while it handled an event. A timer cites the event that
-    /// armed it, and only this leads from the timer back to its request. A burst starts several.
+    /// The requests that a client worked on while it handled each event. This leads from a timer,
+    /// which cites only its handler, back to its request. A handler has several requests if it
+    /// starts a burst of them.
     handlers: BTreeMap<EventId, Vec<Request>>,
     /// The request and the index of the attempt that each message belongs to.
     in_flight: BTreeMap<EventId, (Request, usize)>,
@@ -233,9 +212,9 @@ impl AttemptLog {
             // Messages with the same handler are one broadcast.
             Some(broadcast) if broadcast.handler == handler => broadcast.nodes.push(to),
             previous => {
-                // A service graph reports every failed call, which would have replaced
-                // `TurnedAway`. So the previous attempt succeeded, and the request goes on to its
-                // next service.
+                // `on_response` provisionally marks every response as `TurnedAway`. In a service
+                // graph, `on_call_failed` corrects that if the call failed. So a mark that remains
+                // means success, and this send is the request's call to its next service.
                 if let Some(previous) = previous
                     && self.is_service_graph
                     && previous.outcome == Some(AttemptOutcome::TurnedAway)
@@ -432,84 +411,10 @@ impl AttemptLog {
     pub fn nodes(&self, request: Request) -> BTreeSet<Address> {
         self.attempts(request).iter().flat_map(|attempt| &attempt.nodes).copied().collect()
     }
-
-    /// Returns the conditions that say what became of the `harmed` requests: the main outcomes of
-    /// their attempts, and whether writes took effect although they failed.
-    pub fn outcomes(&self, harmed: &BTreeSet<Request>) -> Vec<Condition> {
-        let conditions = [self.describe_attempts(harmed), self.describe_failed_writes(harmed)];
-        conditions.into_iter().flatten().collect()
-    }
-
-    fn describe_attempts(&self, harmed: &BTreeSet<Request>) -> Option<Condition> {
-        let main_outcomes = self.main_outcomes(harmed);
-        let (_, main_attempts) = main_outcomes.first()?;
-        let began = main_attempts.iter().map(|attempt| attempt.ended).min()?;
-
-        let mut outcomes = Vec::new();
-        let mut events = Vec::new();
-        // Make one event of each attempt. Its detail is the index of its outcome.
-        for (index, (outcome, attempts)) in (0..).zip(&main_outcomes) {
-            let nodes = attempts.iter().flat_map(|attempt| &attempt.nodes);
-            outcomes.push((*outcome, nodes.copied().collect()));
-            for attempt in attempts {
-                events.push(Occurrence { record: attempt.start, detail: index });
-            }
-        }
-        Some(series(ConditionKind::Attempts(outcomes), began, events))
-    }
-
-    /// Groups the attempts of the `harmed` requests by outcome, and returns the one or two groups
-    /// that are worth reporting.
-    fn main_outcomes(&self, harmed: &BTreeSet<Request>) -> Vec<(AttemptOutcome, Vec<&Attempt>)> {
-        let mut by_outcome: SmallMap<AttemptOutcome, Vec<&Attempt>> = SmallMap::new();
-        for attempt in harmed.iter().flat_map(|request| self.attempts(*request)) {
-            by_outcome
-                .entry(attempt.outcome.unwrap_or(AttemptOutcome::Unharmed))
-                .or_default()
-                .push(attempt);
-        }
-        let mut groups = Vec::from_iter(by_outcome);
-        groups.sort_by_key(|(outcome, attempts)| (outcome.vagueness(), Reverse(attempts.len())));
-
-        // If any attempts failed, report only the common failures. Otherwise report the first
-        // routine outcome.
-        let failures = groups.iter().filter(|(outcome, _)| !outcome.is_routine());
-        match failures.map(|(_, attempts)| attempts.len()).max() {
-            Some(largest) => {
-                groups.retain(|(outcome, attempts)| {
-                    !outcome.is_routine() && attempts.len() * RARITY_FACTOR >= largest
-                });
-                groups.truncate(OUTCOMES_MAX);
-            }
-            None => groups.truncate(1),
-        }
-        groups
-    }
-
-    /// If one of the `harmed` requests is a write that was read although its client gave up,
-    /// returns a condition with the first read of every such write in the run.
-    fn describe_failed_writes(&self, harmed: &BTreeSet<Request>) -> Option<Condition> {
-        let mut reads = Vec::new();
-        let mut harmed_read_times = Vec::new();
-        for (value, write) in &self.abandoned_writes {
-            let Some(read) = self.first_reads.get(value) else { continue };
-            reads.push(Occurrence { record: *read, detail: *value });
-            if harmed.contains(write) {
-                harmed_read_times.push(read.at);
-            }
-        }
-        let began = harmed_read_times.into_iter().min()?;
-        Some(series(ConditionKind::FailedWriteRead, began, reads))
-    }
 }
 
 /// Returns the request that a `CALL` from `client`, or an `ANSWER` to it, belongs to.
 pub(super) const fn request_of(client: Address, message: &MessageSummary) -> Request {
     let serial = message.values[0] as u32;
     (client, serial)
-}
-
-fn series(kind: ConditionKind, began: Instant, mut events: Vec<Occurrence>) -> Condition {
-    events.sort_by_key(|event| event.record);
-    Condition { fact: Fact::of_cluster(kind), support: Support::Series(Series { began, events }) }
 }
