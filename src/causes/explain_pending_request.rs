@@ -1,9 +1,9 @@
 //! Explains why a request is still pending. This uses the trace alone, because there is no failure
 //! yet for a rerun to test.
 //!
-//! The request is treated as if it had already failed. A synthetic finding represents it, a backward
-//! search of the trace (a `Slice`) proposes the faults, and the abnormal conditions during its
-//! wait, such as a lost quorum, become the errors of the chain.
+//! The request is treated as if it had already failed. A synthetic finding represents it, a
+//! backward search of the trace (a `Slice`) proposes the faults, and the abnormal conditions during
+//! its wait, such as a lost quorum, become the errors of the chain.
 
 use super::analysis::collect_evidence::Measurements;
 use super::chain::{Chain, Confirmed, Named};

@@ -2,8 +2,8 @@
 //! far.
 //!
 //! `chain` returns it for the full report, and `brief` for the short explanation. Both get their
-//! errors from `visit_steps`. A *step* is a group of abnormal conditions that share a sentence, such
-//! as "no node can reach a quorum".
+//! errors from `visit_steps`. A *step* is a group of abnormal conditions that share a sentence,
+//! such as "no node can reach a quorum".
 
 use std::collections::BTreeSet;
 
@@ -85,7 +85,8 @@ impl CauseAnalysis {
         Some(OutageSize { harm, requests: log.exact_amount(harm, self.failure_window.period) })
     }
 
-    /// Lists the errors of the chain in time order, followed by the finding if that is an error too.
+    /// Lists the errors of the chain in time order, followed by the finding if that is an error
+    /// too.
     fn intermediate_errors(&self) -> Vec<IntermediateError> {
         let mut errors = Vec::new();
         self.visit_steps(&mut |_, finding, ending| {
@@ -130,8 +131,8 @@ impl CauseAnalysis {
             })
             .collect();
 
-        // The harm log also counts rejected requests as slow. Leave them out, because the cause of a
-        // rejection does not explain why other requests were slow.
+        // The harm log also counts rejected requests as slow. Leave them out, because the cause of
+        // a rejection does not explain why other requests were slow.
         if self.failure_window.harm == Some(Harm::Slow)
             && let Some(attempts) = attempts
         {
@@ -235,7 +236,8 @@ impl CauseAnalysis {
         original.measurements.harm.span(harm, self.failure_window.period)
     }
 
-    /// Returns the abnormal conditions of the baseline, which is the rerun without the blamed faults.
+    /// Returns the abnormal conditions of the baseline, which is the rerun without the blamed
+    /// faults.
     fn baseline_conditions(&self) -> Option<&ConditionLog> {
         let baseline = self.results.get(&RerunPurpose::Baseline)?;
         Some(&baseline.measurements.detector.as_ref()?.log)

@@ -119,8 +119,8 @@ fn counts_as(question: &Question, suffered: RequestHarm, compared: RequestHarm) 
     }
 }
 
-/// Returns whether `suffered` is no improvement on the `compared` kind of harm. For example, a rerun
-/// has fewer slow requests, but only because they fail or are still waiting instead.
+/// Returns whether `suffered` is no improvement on the `compared` kind of harm. For example, a
+/// rerun has fewer slow requests, but only because they fail or are still waiting instead.
 const fn is_worse(suffered: RequestHarm, compared: RequestHarm) -> bool {
     matches!(suffered, RequestHarm::Failed | RequestHarm::Waiting)
         && matches!(compared, RequestHarm::Failed | RequestHarm::Partial | RequestHarm::Slow)

@@ -25,14 +25,13 @@ pub(super) fn shows(fact: &Fact, fault: FaultId, primitive: &FaultPrimitive) -> 
     if fact.fault == Some(fault) {
         return true;
     }
-    let dropped_by_fault = AttemptOutcome::TimedOut(Some(DropReason::Fault(fault)));
     match &fact.kind {
         K::Dropped(DropReason::Fault(cause))
         | K::RequestMessageLost { reason: DropReason::Fault(cause), .. } => *cause == fault,
-        K::Attempts(outcomes)
-            if outcomes.iter().any(|(outcome, _)| *outcome == dropped_by_fault) =>
-        {
-            true
+        K::Attempts(outcomes) => {
+            let dropped_by_fault = AttemptOutcome::TimedOut(Some(DropReason::Fault(fault)));
+            let names_fault = outcomes.iter().any(|(outcome, _)| *outcome == dropped_by_fault);
+            names_fault || shows_primitive(fact, primitive)
         }
         _ => shows_primitive(fact, primitive),
     }
@@ -103,7 +102,9 @@ fn shows_network_fault(fact: &Fact, primitive: &FaultPrimitive) -> bool {
             is_at_target || fact.peer.is_some_and(|peer| is_target(primitive, peer))
         }
         // A partitioned node times out on any of the others.
-        (K::Decided { kind: D::TimesOut(..) | D::PhiExceeded(_), .. }, _) if is_at_target => true,
+        (K::Decided { kind: D::TimesOut(..) | D::PhiExceeded(_), .. }, _) => {
+            is_at_target || names_target(fact, primitive)
+        }
         _ => names_target(fact, primitive),
     }
 }
@@ -142,7 +143,8 @@ const fn depends_on_clock(decision: DecisionKind) -> bool {
 fn can_cause(primitive: &FaultPrimitive, impairment: Impairment) -> bool {
     use {FaultPrimitive as P, Impairment as I};
     match impairment {
-        // `impairment_of` is `None` for crashes, pauses and partitions, so rule out the last.
+        // `impairment_of` is `None` for crashes and pauses. It is `None` for partitions too, so
+        // exclude network faults.
         I::Down | I::Paused => impairment_of(primitive).is_none() && !is_network(primitive),
         I::Partitioned | I::CannotSend | I::Withholds | I::CannotReceive => {
             is_network(primitive) || matches!(primitive, P::Lie { .. })

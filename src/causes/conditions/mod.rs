@@ -26,6 +26,7 @@ mod grouping;
 pub(crate) mod impairment;
 mod monitoring;
 mod periods;
+mod relevance_table;
 pub(crate) mod request_fates;
 mod rules;
 pub(crate) mod select_relevant;

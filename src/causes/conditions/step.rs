@@ -43,7 +43,7 @@ pub(crate) struct Step<'a> {
     /// Whether the faults caused the step, but nothing shows that it led to the failure.
     pub is_aside: bool,
     /// The occurrence that led to the violation being explained, if the trace shows one.
-    pub link: Option<EventId>,
+    pub leading_event: Option<EventId>,
 }
 
 impl<'a> Step<'a> {
@@ -60,7 +60,7 @@ impl<'a> Step<'a> {
             share: Share::Unknown,
             is_essential: false,
             is_aside: false,
-            link: None,
+            leading_event: None,
         }
     }
 

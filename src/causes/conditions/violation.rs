@@ -32,7 +32,7 @@ pub(super) fn leading_event(
 
 /// Returns whether a step is about individual messages, none of which led to the violation.
 pub(super) fn is_about_other_request(step: &Step<'_>) -> bool {
-    step.kind().affects_single_messages() && step.link.is_none()
+    step.kind().affects_single_messages() && step.leading_event.is_none()
 }
 
 /// Returns whether a step happened alongside the violation, without contributing to it.

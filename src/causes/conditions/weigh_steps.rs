@@ -60,7 +60,7 @@ impl Failure<'_> {
         step.weight = step.conditions.iter().map(|condition| condition.extent(self.period)).sum();
         step.faults = self.faults_shown_by(&step);
         if self.is_violation() {
-            step.link = violation::leading_event(&step, self.is_ancestor);
+            step.leading_event = violation::leading_event(&step, self.is_ancestor);
         }
 
         let reach = exposure::reach(step.main(), self.is_partial);

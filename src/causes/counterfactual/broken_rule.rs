@@ -35,10 +35,16 @@ pub(crate) fn disabled_rule_behind(session: &Session, finding: &Finding) -> Opti
     None
 }
 
-/// Orders rules that would each prevent a violation, lowest first. Raft's no-op comes last, because
-/// it only hides the lack of another rule.
-pub(super) fn rank(rule: &str) -> u8 {
-    u8::from(rule == rules::LEADER_NO_OP)
+/// The order in which to name rules that would each prevent a violation, first to last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum RuleRank {
+    Ordinary,
+    /// Raft's no-op entry can prevent a violation just by hiding the lack of another rule.
+    LeaderNoOp,
+}
+
+pub(super) fn rank(rule: &str) -> RuleRank {
+    if rule == rules::LEADER_NO_OP { RuleRank::LeaderNoOp } else { RuleRank::Ordinary }
 }
 
 /// Returns whether a run has a violation of the finding's property with these rules on.

@@ -63,8 +63,8 @@ pub(crate) struct Fix {
 }
 
 impl Fix {
-    /// Shortens `fixes` to `count_max`. Removes the last ones that are not standard fixes before any
-    /// others, but always keeps the first.
+    /// Shortens `fixes` to `count_max`. Removes the last ones that are not standard fixes before
+    /// any others, but always keeps the first.
     pub fn keep_best(mut fixes: Vec<Fix>, count_max: usize) -> Vec<Fix> {
         while fixes.len() > count_max {
             let removed = match fixes.iter().rposition(|fix| !fix.is_standard) {
@@ -136,7 +136,8 @@ impl Comparison<'_> {
 
         // New stalls are acceptable only in the fix for a safety violation or for failed requests.
         let stalls = self.increased_stalls();
-        if !stalls.is_empty() && is_more_serious(Harm::Failed, harm) {
+        let fixes_minor_harm = is_more_serious(Harm::Failed, harm);
+        if fixes_minor_harm && !stalls.is_empty() {
             return None;
         }
         effects.extend(stalls);

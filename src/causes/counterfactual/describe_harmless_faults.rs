@@ -25,8 +25,8 @@ use crate::sim::{Address, EventId, EventKind, FaultId, ProcessState, Record, Tim
 /// Maximum number of nodes listed by name. The rest are counted.
 const LISTED_NODES_MAX: usize = 4;
 
-/// Describes the effects of each fault that is not in `blamed`, the set of faults already blamed for
-/// a finding.
+/// Describes the effects of each fault that is not in `blamed`, the set of faults already blamed
+/// for a finding.
 pub fn harmless(session: &Session, blamed: &BTreeSet<FaultId>) -> Vec<(FaultId, String)> {
     let faults = session.faults().into_iter().map(|(fault, _)| fault);
     let unblamed: Vec<Fault> = faults.filter(|fault| !blamed.contains(&fault.id)).collect();

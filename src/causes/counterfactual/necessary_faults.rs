@@ -68,8 +68,8 @@ pub fn decide(
     Ok(Some(causes))
 }
 
-/// Adds the minimal sets of faults that reproduce the finding to `causes`, which holds the necessary
-/// faults. `with_all_faults` says how closely an unchanged rerun reproduces it.
+/// Adds the minimal sets of faults that reproduce the finding to `causes`, which holds the
+/// necessary faults. `with_all_faults` says how closely an unchanged rerun reproduces it.
 fn add_minimal_sets(
     causes: &mut Causes,
     suspects: &[Suspect],
@@ -126,7 +126,8 @@ impl SetSearch<'_> {
         if !self.found.is_empty() {
             return Ok(self.found.iter().any(is_strong));
         }
-        // All causes so far are necessary faults. A rerun has to show that they are also sufficient.
+        // All causes so far are necessary faults. A rerun has to show that they are also
+        // sufficient.
         if !causes.keys().any(is_strong) {
             return Ok(false);
         }

@@ -105,8 +105,8 @@ fn switch_states(session: &Session, scenario: &Scenario) -> Vec<(&'static str, b
     switches
 }
 
-/// Adds changes to timeouts and other settings. `has_breaker` says whether the clients use a circuit
-/// breaker.
+/// Adds changes to timeouts and other settings. `has_breaker` says whether the clients use a
+/// circuit breaker.
 fn add_settings(
     changes: &mut Vec<Change>,
     session: &Session,

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use super::broken_rule::RuleRank;
 use super::confirm_remedy::{AGREEING_SEEDS_MIN, Fix, Grade, harm_amount, is_reduced};
 use super::remedy_candidates::{SafetyEffect, safety_effect};
 use super::remedy_search::{BASELINE, Outcome, Remedies, Remedy, count_unsafe};
@@ -76,11 +77,12 @@ impl Remedies {
         // a tie, rank added redundancy (such as more nodes) last: it helps against almost any
         // failure, so a specific fix is more informative.
         fixes.sort_by_key(|fix| {
-            let rule_rank = self.rule_rank(&fix.change).unwrap_or(u8::MAX);
+            let rule_rank = self.rule_rank(&fix.change);
+            let restores_no_rule = rule_rank.is_none();
             let remaining_harm = fix.effects[0].after;
             let is_redundancy = fix.safety_effect == SafetyEffect::Redundancy;
             let total_harm: u64 = fix.effects.iter().map(|effect| effect.after).sum();
-            (rule_rank, fix.grade, remaining_harm, is_redundancy, total_harm)
+            (restores_no_rule, rule_rank, fix.grade, remaining_harm, is_redundancy, total_harm)
         });
 
         // If a complete fix exists, drop the changes that only make a safety violation less likely.
@@ -117,8 +119,8 @@ impl Remedies {
         Some(Fix { is_standard: standard_fixes::applies(change, chain), ..fix })
     }
 
-    /// Classifies `change` in the light of the faults of `chain`. Returns `None` if it should not be
-    /// suggested.
+    /// Classifies `change` in the light of the faults of `chain`. Returns `None` if it should not
+    /// be suggested.
     fn safety_effect_against(
         &self,
         chain: &Chain,
@@ -149,7 +151,8 @@ impl Remedies {
         self.candidates.iter().any(|candidate| candidate.idle_lines.is_some())
     }
 
-    /// Returns whether a line of the script that acts in the baseline does nothing with a candidate.
+    /// Returns whether a line of the script that acts in the baseline does nothing with a
+    /// candidate.
     fn derails_script(&self, index: usize) -> bool {
         let Some(idle_before) = &self.candidates[BASELINE].idle_lines else { return false };
         let Some(idle_after) = &self.candidates[index].idle_lines else { return false };
@@ -157,7 +160,7 @@ impl Remedies {
     }
 
     /// Returns the rank of a change that turns one of the protocol's rules back on.
-    fn rule_rank(&self, change: &Change) -> Option<u8> {
+    fn rule_rank(&self, change: &Change) -> Option<RuleRank> {
         let Change::Switch { switch, on: true } = change else { return None };
         let rules = self.scenario().protocol.facts().rules;
         rules.contains(switch).then(|| broken_rule::rank(switch))
@@ -173,7 +176,7 @@ impl Remedies {
         }
         self.candidates
             .iter()
-            .filter(|candidate| candidate.runs.len() > 1 && count_unsafe(&candidate.runs) == 0)
+            .filter(|candidate| candidate.has_other_seeds() && count_unsafe(&candidate.runs) == 0)
             .filter_map(|candidate| candidate.change.as_ref())
             .filter(|change| safety_effect(change) == SafetyEffect::Guarantee)
             .collect()
@@ -213,8 +216,8 @@ const fn outcome_of(grade: Option<Grade>, before: u64, after: u64) -> Outcome {
     }
 }
 
-/// Returns how much of the failure that `chain` explains occurs in `run`, for example as a number of
-/// failed requests. `run` must be a rerun with the original seed.
+/// Returns how much of the failure that `chain` explains occurs in `run`, for example as a number
+/// of failed requests. `run` must be a rerun with the original seed.
 fn failure_size(chain: &Chain, harm: Harm, run: &HarmLog) -> u64 {
     // If the failure consists of individual requests, count only those around its time. Otherwise
     // count the whole run.
@@ -247,8 +250,8 @@ fn weighted_failures(run: &HarmLog) -> u32 {
     (serious * u64::from(GIVEN_UP) + run.count(Harm::Slow)) as u32
 }
 
-/// Keeps only the first fix for each setting, even if other fixes use a different value or apply the
-/// setting to a different service.
+/// Keeps only the first fix for each setting, even if other fixes use a different value or apply
+/// the setting to a different service.
 fn first_per_setting(fixes: Vec<Fix>) -> Vec<Fix> {
     let mut seen = BTreeSet::new();
     let mut distinct = Vec::new();

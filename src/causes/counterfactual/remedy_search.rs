@@ -110,6 +110,11 @@ impl Candidate {
     const fn new(change: Option<Change>) -> Candidate {
         Candidate { change, runs: Vec::new(), is_truncated: false, idle_lines: None }
     }
+
+    /// Returns whether the candidate has also been rerun with other seeds than the run's own.
+    pub const fn has_other_seeds(&self) -> bool {
+        self.runs.len() > 1
+    }
 }
 
 /// A rerun in progress.
@@ -334,7 +339,11 @@ impl Remedies {
                 None => false,
             };
             let is_promising = position < count_max || is_best_standard_fix;
-            if is_promising && !candidate.is_truncated && !self.is_refuted(index, harm) {
+            if !is_promising {
+                continue;
+            }
+            let is_ruled_out = candidate.is_truncated || self.is_refuted(index, harm);
+            if !is_ruled_out {
                 shortlist.push(index);
             }
         }

@@ -123,9 +123,9 @@ impl FindingCriteria {
                 since = since.max(*cleared_at);
             }
         }
-        // A finding about a contained error is synthetic, and its `property` is the mechanism's name.
-        // It can be recognised by its grade: `Deviation`, although no oracle with that name reports
-        // deviations.
+        // A finding about a contained error is synthetic, and its `property` is the mechanism's
+        // name. It can be recognised by its grade: `Deviation`, although no oracle with that name
+        // reports deviations.
         let is_mechanism = finding.grade == Severity::Deviation
             && oracles::find(property).is_none_or(|kind| kind.grade != Severity::Deviation);
         FindingCriteria {
@@ -214,8 +214,8 @@ impl RerunSetup<'_> {
     }
 }
 
-/// Turns `switch` off at the start. Removes every other input that toggles it, so that the mechanism
-/// stays disabled for the whole rerun.
+/// Turns `switch` off at the start. Removes every other input that toggles it, so that the
+/// mechanism stays disabled for the whole rerun.
 fn with_switch_off(inputs: &[TimedInput], switch: &'static str) -> Vec<TimedInput> {
     let turn_off = TimedInput { at: Instant::ZERO, input: Input::Set { switch, on: false } };
     let others = inputs.iter().filter(

@@ -38,9 +38,22 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
+    /// Returns whether the sentence shows an effect of a blamed fault.
+    fn shows_fault(&self) -> bool {
+        !self.faults.is_empty()
+    }
+
     const fn names_exhausted_pool(&self) -> bool {
         self.is_essential && matches!(self.fact.kind, K::PoolWait { .. })
     }
+}
+
+/// The groups in which candidates claim their sentences, first to last.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Turn {
+    Essential,
+    EssentialWithoutFault,
+    Optional,
 }
 
 /// A candidate that gets a sentence.
@@ -62,12 +75,12 @@ impl Candidates {
         self.errors.push(error);
     }
 
-    /// Returns whether an error on the path to the failure is due only to faults other than `ended`.
+    /// Returns whether an error on the path to the failure is due only to faults other than
+    /// `ended`.
     pub fn has_error_of_other_faults(&self, ended: &[FaultId]) -> bool {
         self.errors.iter().any(|error| {
-            error.is_on_path
-                && !error.faults.is_empty()
-                && !ended.iter().any(|fault| error.faults.contains(fault))
+            let shows_ended_fault = ended.iter().any(|fault| error.faults.contains(fault));
+            error.is_on_path && error.shows_fault() && !shows_ended_fault
         })
     }
 
@@ -175,7 +188,7 @@ impl Candidates {
                 K::Queueing => Importance::Supporting,
                 // Demote a rise in load only if it repeats a fault. Otherwise it is needed to say
                 // where the load comes from.
-                K::LoadRise { .. } if !error.faults.is_empty() => Importance::Supporting,
+                K::LoadRise { .. } if error.shows_fault() => Importance::Supporting,
                 // Retries decide the outcome only if they keep the overload going.
                 K::Retries if !outlasts_fault => Importance::Key,
                 // Removing a crashed instance from rotation sooner would not help, because the
@@ -232,8 +245,8 @@ impl Candidates {
         self.errors.extend(addition);
     }
 
-    /// Chooses errors for at most `sentences_max` sentences. If some of `faults` have no error among
-    /// those, leaves one sentence free to say so.
+    /// Chooses errors for at most `sentences_max` sentences. If some of `faults` have no error
+    /// among those, leaves one sentence free to say so.
     pub fn select(&self, sentences_max: usize, faults: &[FaultId]) -> Selection<'_> {
         let selection = self.select_within(sentences_max, faults);
         if selection.unexplained.is_empty() {
@@ -251,7 +264,8 @@ impl Candidates {
         Selection { errors: &self.errors, choices, unexplained }
     }
 
-    /// Chooses the errors that fit into `sentences_max` sentences, and returns them in causal order.
+    /// Chooses the errors that fit into `sentences_max` sentences, and returns them in causal
+    /// order.
     fn choose(&self, sentences_max: usize) -> Vec<Choice> {
         let mut sentences_left = sentences_max;
         let mut essential_left = self.errors.iter().filter(|error| error.is_essential).count();
@@ -295,13 +309,19 @@ impl Candidates {
             error.is_essential
                 && error.is_on_path
                 && error.importance == Importance::Deciding
-                && !error.faults.is_empty()
+                && error.shows_fault()
         });
         let mut indexes: Vec<usize> = (0..self.errors.len()).collect();
         indexes.sort_by_key(|index| {
             let error = &self.errors[*index];
-            let can_wait = error.is_essential && has_deciding_fault && error.faults.is_empty();
-            (!error.is_essential, can_wait, error.importance, error.rank)
+            let turn = if !error.is_essential {
+                Turn::Optional
+            } else if has_deciding_fault && !error.shows_fault() {
+                Turn::EssentialWithoutFault
+            } else {
+                Turn::Essential
+            };
+            (turn, error.importance, error.rank)
         });
         indexes
     }

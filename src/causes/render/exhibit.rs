@@ -44,8 +44,8 @@ pub(crate) enum Exhibit {
         nodes: Vec<Address>,
         /// Whether the sentence is about slowness, of which a lost message is no example.
         is_delay: bool,
-        /// The start of a state that needs all of `nodes`. If no request meets them all, their first
-        /// losses from then on are drawn instead.
+        /// The start of a state that needs all of `nodes`. If no request meets them all, their
+        /// first losses from then on are drawn instead.
         together_since: Option<EventId>,
     },
     /// The first message that each of these nodes misses or fails to deliver, from this record on.
@@ -115,7 +115,7 @@ impl Exhibit {
         let fact = step.fact();
         let first_record = step.first_record().event;
         // Prefer the event that led to the violation to an arbitrary one.
-        let leading_event = step.link;
+        let leading_event = step.leading_event;
         if fact.kind.affects_single_messages() {
             return leading_event.map_or(Exhibit::Sample(first_record), Exhibit::event);
         }

@@ -92,8 +92,8 @@ impl Sharing {
         })
     }
 
-    /// Returns whether requests were harmed although they call no faulty service. For example, about
-    /// 100 requests call the faulty db, but 300 fail.
+    /// Returns whether requests were harmed although they call no faulty service. For example,
+    /// about 100 requests call the faulty db, but 300 fail.
     fn harms_independent_requests(&self) -> bool {
         self.harms_more_than(self.dependent_requests())
     }
@@ -115,15 +115,16 @@ impl Sharing {
         per_stream.sum()
     }
 
-    /// Names the requests that are a minority, but bring an overloaded service most of its own work.
+    /// Names the requests that are a minority, but bring an overloaded service most of its own
+    /// work.
     fn heavy_requests(&self, fact: &Fact) -> Option<String> {
         if !matches!(fact.kind, K::OverCapacity { .. } | K::Queueing) {
             return None;
         }
         let graph = &self.graph;
         let service = graph.index_of(fact.node?)?;
-        // The graph's service times and numbers of calls are wrong for a faulty service, or behind a
-        // cache.
+        // The graph's service times and numbers of calls are wrong for a faulty service, or behind
+        // a cache.
         if self.faulty.contains(&service) || graph.has_cache() {
             return None;
         }

@@ -158,12 +158,8 @@ impl<'a> CausalGraph<'a> {
         let send = first_cause(delivery)?;
 
         // Find the sender's own suspicion of the same node, which it may in turn have learned.
-        let ids = Index::recent(
-            self.index.role_changes_and_suspicions(),
-            sender,
-            self.memory,
-            (Instant::ZERO, send),
-        );
+        let table = self.index.role_changes_and_suspicions();
+        let ids = Index::recent(table, sender, self.memory, (Instant::ZERO, send));
         let at_sender =
             ids.filter_map(|id| self.record(id)).find(|record| record.what == suspicion.what)?;
         Some(self.original_suspicion(at_sender).unwrap_or(at_sender.id))
@@ -180,12 +176,8 @@ impl<'a> CausalGraph<'a> {
             return None;
         }
         let node = record.who?;
-        let mut changes = Index::recent(
-            self.index.process_state_changes(),
-            node,
-            self.memory,
-            (cause.at, record.id),
-        );
+        let table = self.index.process_state_changes();
+        let mut changes = Index::recent(table, node, self.memory, (cause.at, record.id));
         changes.find(|id| {
             self.record(*id)
                 .is_some_and(|change| matches!(change.what, EventKind::Life(ProcessState::Paused)))

@@ -96,7 +96,7 @@ pub fn noise(network: &NetworkSpec) -> Span {
 }
 
 /// The IDs of some of each node's records, oldest first.
-type RecordsByNode = BTreeMap<Address, Vec<EventId>>;
+pub(crate) type RecordsByNode = BTreeMap<Address, Vec<EventId>>;
 
 /// Lookup tables over a run's trace.
 #[derive(Clone, Debug, Default)]
@@ -139,7 +139,7 @@ impl Index {
         &self.levers
     }
 
-    pub(super) const fn role_changes_and_suspicions(&self) -> &RecordsByNode {
+    pub(crate) const fn role_changes_and_suspicions(&self) -> &RecordsByNode {
         &self.states
     }
 

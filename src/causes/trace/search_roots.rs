@@ -58,12 +58,9 @@ impl<'a> CausalGraph<'a> {
             }
             // Do the same for every node that has lost a message or stopped.
             Subject::World => {
-                for node in self
-                    .index
-                    .dropped_messages()
-                    .keys()
-                    .chain(self.index.process_state_changes().keys())
-                {
+                let with_drops = self.index.dropped_messages().keys();
+                let with_downtime = self.index.process_state_changes().keys();
+                for node in with_drops.chain(with_downtime) {
                     self.add_missed_messages(*node, finding, roots);
                 }
             }
@@ -104,12 +101,8 @@ impl<'a> CausalGraph<'a> {
     /// If `node` was paused or down at some time between `since` and record `end`, and for longer
     /// than the normal message latency, returns its latest change of process state.
     fn recent_downtime(self, node: Address, since: Instant, end: EventId) -> Option<EventId> {
-        let ids = Index::recent(
-            self.index.process_state_changes(),
-            node,
-            self.memory,
-            (Instant::ZERO, end),
-        );
+        let table = self.index.process_state_changes();
+        let ids = Index::recent(table, node, self.memory, (Instant::ZERO, end));
         let mut changes = ids.filter_map(|id| self.record(id));
         let latest = changes.next()?;
         let downtime = match latest.what {

@@ -138,7 +138,8 @@ impl Decisions {
         if let Some(end) = log.in_doubt_until.get_mut(&(node, request_key(transaction))) {
             end.get_or_insert(record.at);
         }
-        // If the failure being explained is the abort itself, logging the abort would only restate it.
+        // If the failure being explained is the abort itself, logging the abort would only restate
+        // it.
         if focus.is_abort || !focus.requests.contains(&transaction) {
             return;
         }

@@ -1,8 +1,8 @@
 //! The rules that detect abnormal conditions, such as a lost quorum, in a trace.
 //!
-//! To add a condition, add a [`ConditionKind`](super::condition_kind::ConditionKind), log it in a
-//! rule here, give it a sentence in `render::conditions`, and check that sentence in
-//! `causes::tests`.
+//! To add a condition, add a [`ConditionKind`](super::condition_kind::ConditionKind), give it a row
+//! in `relevance_table`, log it in a rule here, give it a sentence in `render::conditions`, and
+//! check that sentence in `causes::tests`.
 
 mod altered_data;
 mod client_requests;

@@ -165,9 +165,9 @@ impl Replicas {
         }
         let write = value.and_then(|value| self.writes.get(&value)).map(|write| write.request);
 
-        // The read that exposed the violation is the last record of the evidence. An oracle may also
-        // cite an unrelated read last, if that is when it noticed that a deadline had passed. So
-        // check that the read is one of the failure's requests too.
+        // The read that exposed the violation is the last record of the evidence. An oracle may
+        // also cite an unrelated read last, if that is when it noticed that a deadline had passed.
+        // So check that the read is one of the failure's requests too.
         let exposes_violation =
             focus.evidence.last() == Some(&record.id) && focus.requests.contains(&read);
         if exposes_violation && let Op::Read { key } = op {

@@ -1,5 +1,5 @@
-//! The short explanation: at most six sentences, without timestamps or request ids. Its only numbers
-//! are durations, rates and the number of harmed requests.
+//! The short explanation: at most six sentences, without timestamps or request ids. Its only
+//! numbers are durations, rates and the number of harmed requests.
 //!
 //! It opens with the faults and closes with the failure. The errors in between get the sentences
 //! that are left.
@@ -20,7 +20,13 @@
 //! the fault. If a protocol rule that is off let the failure happen, a line about that rule is
 //! marked instead.
 
+mod aftermath;
+mod disabled_rule;
+
 use std::collections::BTreeSet;
+
+use aftermath::aftermath_line;
+use disabled_rule::BrokenRule;
 
 use super::candidates::{Candidate, Candidates, Selection};
 use super::conditions::{Narrator, is_reaction};
@@ -28,14 +34,13 @@ use super::exhibit::Exhibit;
 use super::sharing::Sharing;
 use super::{missing_defence, outage};
 use crate::causes::conditions::ConditionDetector;
-use crate::causes::conditions::aftermath::{Aftermath, FaultEnd};
+use crate::causes::conditions::aftermath::Aftermath;
 use crate::causes::conditions::condition_kind::{ConditionKind as K, Importance};
 use crate::causes::conditions::exposure::HarmedRequest;
 use crate::causes::conditions::request_fates::AttemptOutcome;
 use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::Throughput;
-use crate::causes::counterfactual::broken_rule;
-use crate::causes::{Chain, Reruns, explain_pending_request};
+use crate::causes::{Chain, Reruns};
 use crate::lab::assessment::Assessment;
 use crate::lab::scenario::QuorumRule;
 use crate::lab::session::request_log::Status;
@@ -43,14 +48,12 @@ use crate::lab::session::scenario_variant::as_written;
 use crate::lab::text::fault_sequence::{self, FaultSequence};
 use crate::lab::text::findings::{self, FailureText};
 use crate::lab::text::values::ValueNames;
-use crate::lab::text::{decisions, fault_descriptions, statements};
+use crate::lab::text::{fault_descriptions, statements};
 use crate::lab::trace_queries::excerpt::is_message;
 use crate::lab::{Names, Session};
-use crate::mechanisms::rules;
 use crate::oracles::client_harm::{Harm, Period};
-use crate::oracles::progress::metastable;
-use crate::oracles::{Finding, Severity, Signal, Subject, finding_facts};
-use crate::sim::{EventId, FaultId, Instant, Record, Span};
+use crate::oracles::{Finding, Severity, Subject, finding_facts};
+use crate::sim::{EventId, FaultId, Instant, Span};
 
 const SENTENCES_MAX: usize = 6;
 
@@ -103,14 +106,6 @@ pub(crate) struct Brief {
 pub(crate) struct OutageSize {
     pub harm: Harm,
     pub requests: u64,
-}
-
-/// The lines about a protocol rule that is off, and has let a violation happen.
-struct BrokenRule {
-    /// Says that the rule is off.
-    setting: Line,
-    /// The step that broke the rule, if the trace shows one.
-    breach: Option<Line>,
 }
 
 /// How strongly an error claims a sentence.
@@ -303,30 +298,6 @@ impl<'a> BriefWriter<'a> {
         self.harmed.iter().all(|request| aborted_periods.contains(&request.period))
     }
 
-    /// Describes the rule that is off and has let the violation happen, if there is one. The later
-    /// of its lines is the deciding one.
-    fn broken_rule(&self, finding: &Finding) -> Option<BrokenRule> {
-        let rule = broken_rule::disabled_rule_behind(self.session, finding)?;
-        let breach_record = broken_rule::violating_record(self.session, finding, rule);
-        let at = breach_record.map_or(finding.at, |record| record.at);
-        let exhibit = Exhibit::event(breach_record.map_or(finding.event, |record| record.id));
-
-        let text = match rules::describe(rule) {
-            Some(description) => format!("the rule {rule} is off, so {}", description.without),
-            None => format!("the rule {rule} is off"),
-        };
-        let mut setting = Line::new(Stage::Fault, text, at, exhibit.clone());
-        let Some((node, decision)) = breach_record.and_then(Record::decision) else {
-            setting.is_deciding = true;
-            return Some(BrokenRule { setting, breach: None });
-        };
-
-        let terms = &self.session.scenario().protocol.entry().words;
-        let text = decisions::sentence(node, decision.kind, terms, &self.values);
-        let breach = Line { is_deciding: true, ..Line::new(Stage::Error, text, at, exhibit) };
-        Some(BrokenRule { setting, breach: Some(breach) })
-    }
-
     /// Describes all of the blamed faults in one line.
     fn fault_line(&self, chain: &Chain) -> Option<Line> {
         let session = self.session;
@@ -350,51 +321,12 @@ impl<'a> BriefWriter<'a> {
     fn failure_end(&self, finding: &Finding) -> Instant {
         // Add a second, because an outage that ends with its fault can harm its last request a
         // little before the fault ends.
-        if let Some(HarmedRequest { period: Period { end: ended, .. }, .. }) = self.harmed.last() {
-            return *ended + Span::secs(1);
+        if let Some(last_request) = self.harmed.last() {
+            return last_request.period.end + Span::secs(1);
         }
-        let is_still_stalled = finding.grade == Severity::Stall
-            && self.session.panel().stands(finding.property, finding.subject);
+        let is_active = || self.session.panel().stands(finding.property, finding.subject);
+        let is_still_stalled = finding.grade == Severity::Stall && is_active();
         if is_still_stalled { self.session.clock() } else { finding.at }
-    }
-
-    /// Returns how the failure goes on after the last of the blamed faults has ended, if it does.
-    fn aftermath(&self, chain: &Chain, reruns: Option<&Reruns>) -> Option<Aftermath> {
-        let session = self.session;
-        let faults = session.faults();
-        let mut ends = Vec::new();
-        for (fault, _) in faults.iter().filter(|(fault, _)| chain.blames(fault.id)) {
-            if let Some(period) = fault_sequence::period(session, fault) {
-                ends.push(FaultEnd { fault: fault.id, at: period.end });
-            }
-        }
-        // Report no aftermath if a fault that has not ended explains why the failure goes on.
-        let ended: Vec<FaultId> = ends.iter().map(|end| end.fault).collect();
-        if self.errors.has_error_of_other_faults(&ended) {
-            return None;
-        }
-
-        let last_end = ends.into_iter().max_by_key(|end| end.at)?;
-        let next_fault_at = faults
-            .iter()
-            .filter_map(|(fault, _)| session.fault_history(fault.id).applied)
-            .map(|applied| applied.at)
-            .filter(|applied_at| *applied_at > last_end.at)
-            .min();
-        if !self.is_outage() && chain.finding.grade == Severity::Stall {
-            let stall_end = session.end_of(&chain.finding);
-            let now = session.clock();
-            return Aftermath::of_stall(last_end, stall_end, next_fault_at, now);
-        }
-
-        // The number of requests that are harmed even without the fault, if it is the only cause.
-        let harmed_without_fault = match reruns {
-            Some(reruns) if reruns.harm.is_per_request() && chain.faults.len() == 1 => {
-                reruns.without.get(&last_end.fault).map_or(0, |count| *count as usize)
-            }
-            _ => 0,
-        };
-        Aftermath::of(last_end, &self.harmed, harmed_without_fault, next_fault_at, session)
     }
 
     /// Writes the lines after the errors. They say whether the explanation has a *gap* (no known
@@ -472,7 +404,7 @@ impl<'a> BriefWriter<'a> {
     ) -> Vec<Line> {
         let selection = self.errors.select(sentences_max, &self.faults_to_explain(chain));
 
-        // If a rule is off, every other step is one that the protocol allows, and decides nothing.
+        // If a rule is off, the line about that rule is the deciding one, so mark no other.
         let marks_deciding = broken_rule.is_none() && !self.may_lack_deciding(chain, &selection);
         let mut lines = selection.lines(marks_deciding);
         if sentences_max > 0 {
@@ -533,27 +465,9 @@ fn is_attempts_without_cause(kind: &K) -> bool {
     !first.has_reason() && !matches!(first, AttemptOutcome::Failed(_))
 }
 
-fn aftermath_line(session: &Session, aftermath: Aftermath, chain: &Chain) -> Line {
-    let Aftermath { fault, ended, lasts: Span(micros), is_over } = aftermath;
-    // Round to whole seconds.
-    let seconds = (micros + 500_000) / 1_000_000;
-    let mut findings = session.signals().filter_map(Signal::raised);
-    let is_metastable = chain.has_feedback()
-        && findings
-            .any(|finding| finding.property == metastable::KIND.property && finding.at > ended);
-
-    let text = if is_over {
-        format!("{fault} ends, but the failure outlasts it by about {seconds} s")
-    } else {
-        let term = if is_metastable { " (a metastable failure)" } else { "" };
-        format!("{fault} ends, but {seconds} s later the system has not recovered{term}")
-    };
-    let exhibit = if chain.has_feedback() { Exhibit::Load } else { Exhibit::FailureChart };
-    Line::new(Stage::Error, text, ended, exhibit)
-}
-
-/// Returns the record that shows a finding. When a deadline passes, the oracle notices at whatever
-/// happens next, which may belong to another request.
+/// Returns the record that shows a finding. That is normally the record at which it was raised. But
+/// an oracle notices a missed deadline only at the next record, which may be about another request.
+/// In that case, returns the last record of the finding's evidence.
 fn proving_record(session: &Session, finding: &Finding) -> EventId {
     let Subject::Call(client, serial) = finding.subject else { return finding.event };
     let request_of_record = session.record(finding.event).and_then(finding_facts::request);
