@@ -25,7 +25,7 @@ pub(crate) struct Subject {
     /// many requests.
     pub finding: Option<Finding>,
     /// Whether a rerun without the walkthrough's fault has had the same failures.
-    pub is_cleared: bool,
+    pub fails_without_fault: bool,
 }
 
 impl Subject {
@@ -56,7 +56,7 @@ impl Subject {
         let Some(walkthrough) = &self.walkthrough else { return false };
         !walkthrough.events.is_empty()
             && finding.is_safety()
-            && finding.at < walkthrough.occasion.at
+            && finding.at < walkthrough.fault_change.at
     }
 
     /// Returns the chosen finding in place of `other`, if the two are of the same property.

@@ -56,7 +56,7 @@ fn the_late_write_of_a_paused_primary_is_told_and_drawn() {
     let mut excerpt = Excerpt::new(&session);
     excerpt.add_event(id, Extent::Minimal);
     let entries = excerpt.entries(&ValueNames::default());
-    assert!(entries.iter().any(|it| it.1.source == Address::Node(2) && it.1.passage().is_some()));
+    assert!(entries.iter().any(|it| it.1.source == Address::Node(2) && it.1.route().is_some()));
 }
 
 #[test]
@@ -415,7 +415,7 @@ fn a_value_is_called_old_only_if_its_write_began_first() {
         });
         let follows_ack = entries[..later].iter().any(|it| it.1.label.text == "ok");
         assert!(
-            is_old || !follows_ack || entries[later].1.passage().is_some_and(|it| it.is_delayed),
+            is_old || !follows_ack || entries[later].1.route().is_some_and(|it| it.is_delayed),
             "{text}"
         );
         questions.insert(is_old);

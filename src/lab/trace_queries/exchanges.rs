@@ -69,19 +69,19 @@ impl DiagramEntry {
     }
 
     /// Returns the route of the entry's message, if it is one.
-    pub const fn passage(&self) -> Option<MessageRoute> {
+    pub const fn route(&self) -> Option<MessageRoute> {
         if let EntryKind::Message(route) = self.kind { Some(route) } else { None }
     }
 
     /// Lists its sender and its receiver, or just its node.
     pub fn participants(&self) -> impl Iterator<Item = Address> + use<> {
-        let receiver = self.passage().map(|route| route.to);
+        let receiver = self.route().map(|route| route.to);
         [Some(self.source), receiver].into_iter().flatten()
     }
 
     /// Returns its earliest record: the send of a message, or else its only record.
     pub fn first(&self) -> EventId {
-        self.passage().map_or(self.record, |route| route.sent)
+        self.route().map_or(self.record, |route| route.sent)
     }
 }
 

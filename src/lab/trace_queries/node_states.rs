@@ -148,7 +148,7 @@ impl StateHistory {
     }
 
     /// Returns the lasting state of a node just after a record.
-    pub(crate) fn lasting(&self, node: Address, id: EventId) -> Option<LifelineState> {
+    pub(crate) fn lifeline_state(&self, node: Address, id: EventId) -> Option<LifelineState> {
         let state = self.after(node, id);
         match state.process_state {
             ProcessState::Down => Some(LifelineState::Crashed),

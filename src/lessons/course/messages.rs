@@ -16,7 +16,7 @@ use super::background::Background;
 use super::filter::{Filter, label_to_match};
 use super::format::{Member, Part, Step, View};
 use super::parts::Reader;
-use super::picture::{Actor, Row, Trouble};
+use super::picture::{Actor, Anomaly, Row};
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, message_label};
@@ -102,7 +102,7 @@ fn continues_broadcast(last: &Row, row: &Row) -> bool {
         && last.label == row.label
         && last.details == row.details
         && last.remark == row.remark
-        && last.trouble == row.trouble
+        && last.anomaly == row.anomaly
         && is_delayed(last) == is_delayed(row);
 
     let Some((receiver, _)) = row.to.first() else { return false };
@@ -178,7 +178,7 @@ impl Messages {
             && let Some(to) = source.actor_index(receiver)
             && let Some(row) = self.rows.last_mut()
             && row.from == from
-            && row.trouble.is_some()
+            && row.anomaly.is_some()
             && let Some((_, loss)) = row.to.iter_mut().find(|(actor, _)| *actor == to)
         {
             *loss = Some(DropPoint::Receiver);
@@ -341,7 +341,7 @@ impl Messages {
         row.epoch = facts.epoch;
 
         let is_forged = exchanges::forgers(session, route.sent, route.to).next().is_some();
-        row.trouble = is_forged.then_some(Trouble::Forged);
+        row.anomaly = is_forged.then_some(Anomaly::Forged);
 
         // A message may give a reason of its own, at the end of its details. It makes sense only
         // beside the nodes' logs.

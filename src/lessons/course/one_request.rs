@@ -104,7 +104,7 @@ impl OneRequest {
         }
 
         let exchange = exchanges::exchange(session, record, &ValueNames::default())?;
-        let route = exchange.passage()?;
+        let route = exchange.route()?;
         if is_attempt {
             self.attempts += 1;
         }

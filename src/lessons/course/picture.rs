@@ -58,7 +58,7 @@ pub(crate) struct Scene {
     pub rows: Option<Vec<Row>>,
     /// The cast's message filters that have matched a message of the latest moves, whether or not
     /// that message has a row.
-    pub wanted: BTreeSet<String>,
+    pub matched_filters: BTreeSet<String>,
     pub chart: Option<Chart>,
     pub curve: Option<Curve>,
     /// With this, the only actor is the failure detector.
@@ -120,7 +120,7 @@ pub(crate) struct Actor {
     pub name: String,
     pub state: ProcessState,
     /// `Paused` or `Down`, if it was in that state during the latest moves and is running again.
-    pub was: Option<ProcessState>,
+    pub recent_stop: Option<ProcessState>,
     /// Its column and row, if the step chooses them.
     pub seat: Option<(u16, u16)>,
     /// Whether a partition separates it from the actor before it.
@@ -130,7 +130,7 @@ pub(crate) struct Actor {
     /// For a node, the first actor on its side of a partition.
     pub side: Option<usize>,
     /// The role shown above a node's lifeline. Only a sequence diagram has this and `states`.
-    pub standing: Option<NodeRole>,
+    pub heading_role: Option<NodeRole>,
     /// A node's lasting state from each of these records on.
     pub states: Vec<(EventId, Option<LifelineState>)>,
     pub lines: Vec<Line>,
@@ -181,7 +181,7 @@ pub(crate) struct Row {
     /// change.
     pub at: EventId,
     pub what: EntryKind,
-    pub trouble: Option<Trouble>,
+    pub anomaly: Option<Anomaly>,
     /// For a timeout, how long the actor had heard nothing, if the silent node is `Unseen`.
     pub silence: Option<Span>,
     /// The cast's message filters that match it.
@@ -191,7 +191,7 @@ pub(crate) struct Row {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Trouble {
+pub(crate) enum Anomaly {
     /// A fault has changed what the message says.
     Forged,
     /// Many of the calls between two services fail.
@@ -216,12 +216,12 @@ impl Actor {
             id: id.to_owned(),
             name: id.to_owned(),
             state: ProcessState::Up,
-            was: None,
+            recent_stop: None,
             seat: None,
             is_walled: false,
             zone: None,
             side: None,
-            standing: None,
+            heading_role: None,
             states: Vec::new(),
             lines,
         }
@@ -251,7 +251,7 @@ impl Row {
             stage: None,
             at: EventId(0),
             what: EntryKind::Other,
-            trouble: None,
+            anomaly: None,
             silence: None,
             chosen_by: Vec::new(),
             is_new: true,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::claim::number;
-use super::picture::{Scene, Trouble};
+use super::picture::{Anomaly, Scene};
 use super::player::Player;
 use super::read;
 use crate::lab::trace_queries::service_traffic::Flow;
@@ -43,7 +43,7 @@ fn a_changed_value_shows_what_it_was_until_the_next_moves() {
     let expected = [Some("follower"), None, Some("leader"), None];
     assert_eq!(all.iter().map(before).collect::<Vec<_>>(), expected.map(|it| it.map(String::from)));
     assert_eq!(
-        all.iter().map(|it| it.actors[0].was.is_some()).collect::<Vec<_>>(),
+        all.iter().map(|it| it.actors[0].recent_stop.is_some()).collect::<Vec<_>>(),
         [false, false, true, false]
     );
 }
@@ -175,7 +175,7 @@ fn the_traffic_of_instances_adds_up_and_only_the_broken_path_fails() {
         assert!(whole > 20.0 && (sum - whole).abs() <= 1.0, "seed {seed}: {sum} of {whole}");
         let arrows = scene.rows.iter().flatten();
         let looks: Vec<_> = arrows
-            .map(|it| (it.from, it.to[0].0, it.trouble.is_some(), it.to[0].1.is_some()))
+            .map(|it| (it.from, it.to[0].0, it.anomaly.is_some(), it.to[0].1.is_some()))
             .collect();
         let expected =
             [(0, 1, false, false), (0, 2, true, false), (1, 3, false, false), (2, 3, true, true)];
@@ -211,7 +211,7 @@ fn only_the_messages_that_a_fault_changed_are_marked_as_forged() {
     let lie = r#"Lie(nodes: Node("n1"), kind: Opposite, to: Node("n3"))"#;
     let player = player(&text.replace(r#"Partition(kind: Complete, isolate: Node("n1"))"#, lie));
     let rows = player.turn().picture().scenes[0].rows.clone().expect("it has messages");
-    let forged = rows.iter().filter(|it| it.trouble == Some(Trouble::Forged));
+    let forged = rows.iter().filter(|it| it.anomaly == Some(Anomaly::Forged));
     assert_eq!(
         forged.map(|it| (it.from, it.to.clone())).collect::<Vec<_>>(),
         [(0, vec![(2, None)])]

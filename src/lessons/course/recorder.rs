@@ -197,7 +197,7 @@ impl Recorder {
             if let Some(node) = actor.node()
                 && actor.state == ProcessState::Up
             {
-                actor.was = self.history.last_stop_since(node, self.first_new);
+                actor.recent_stop = self.history.last_stop_since(node, self.first_new);
             }
 
             for line in &mut actor.lines {
@@ -265,10 +265,10 @@ impl Recorder {
                 continue;
             }
             let Ok(address) = actor.id.parse() else { continue };
-            actor.standing = session.role_of(&world, address);
+            actor.heading_role = session.role_of(&world, address);
             actor.states = records
                 .iter()
-                .map(|&id| (id, self.history.lasting(address, id).filter(has_bar)))
+                .map(|&id| (id, self.history.lifeline_state(address, id).filter(has_bar)))
                 .collect();
             actor.states.dedup_by_key(|(_, state)| *state);
         }
@@ -383,7 +383,7 @@ impl Recorder {
         self.note_changes(step.view, first, &mut scene.actors);
 
         if has_rows(step) {
-            scene.wanted.clone_from(&self.messages.matched_filters);
+            scene.matched_filters.clone_from(&self.messages.matched_filters);
             scene.rows = Some([self.messages.rows.clone(), held_back].concat());
         }
         self.conditions.add_marks(step, &mut scene);

@@ -315,7 +315,7 @@ impl Cursor {
     fn next_line(&mut self) -> Option<Action> {
         loop {
             let director = self.session.director()?;
-            if director.cues.is_empty() || is_timed_line_due(&self.session) {
+            if director.pending_lines.is_empty() || is_timed_line_due(&self.session) {
                 return None;
             }
             let begun_before = director.begun.len();

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::format::Part;
-use super::picture::{Actor, FAILURE_STAGE, Line, Row, Trouble};
+use super::picture::{Actor, Anomaly, FAILURE_STAGE, Line, Row};
 use super::values::Values;
 use crate::lab::Session;
 use crate::lab::session::diagram::{Cell, Tone};
@@ -206,7 +206,7 @@ impl Traffic {
             calls.counts.is_failing() && calls.per_second(calls.counts.sent) > ROUNDS_TO_ZERO;
         if is_failing && let Some(percent) = calls.counts.failed_percent() {
             arrow.label = format!("{}, {percent:.0}% fail", arrow.label);
-            arrow.trouble = Some(Trouble::Failing);
+            arrow.anomaly = Some(Anomaly::Failing);
         }
         Some(arrow)
     }

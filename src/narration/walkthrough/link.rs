@@ -34,7 +34,8 @@ impl Walkthrough {
         if matches!(fact, Fact::LosePower { .. } | Fact::SharesBug { .. }) {
             return Link::Fault;
         }
-        if matches!(fact, Fact::Orders { .. } | Fact::StartsRumour { .. }) || fact.is_aside() {
+        if matches!(fact, Fact::Orders { .. } | Fact::StartsRumour { .. }) || fact.is_for_contrast()
+        {
             return Link::Routine;
         }
         if is_failure(fact) {
@@ -52,7 +53,7 @@ impl Walkthrough {
 impl Fact {
     /// Returns whether the fact is shown only for contrast, and is neither a cause nor an effect.
     /// For example, a node that drops requests still answers the monitor's ping.
-    pub const fn is_aside(&self) -> bool {
+    pub const fn is_for_contrast(&self) -> bool {
         matches!(self, Fact::KeepsLeader { .. } | Fact::AnswersPing | Fact::HearsHeartbeat { .. })
     }
 }

@@ -65,7 +65,7 @@ const LEAK_MARGIN: Span = Span::millis(500);
 #[derive(Clone, Debug)]
 pub(crate) struct Walkthrough {
     /// The injection or the repair that the walkthrough explains.
-    pub occasion: FaultChange,
+    pub fault_change: FaultChange,
     /// The experiment whose pattern was found, if any. Its fault may differ from this one.
     pub lab_experiment: Option<&'static LabExperiment>,
     pub events: Vec<KeyEvent>,
@@ -104,7 +104,7 @@ impl Walkthrough {
         let period = if is_slow { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
         let verdict_at = change.at + period.max(change.duration());
         Walkthrough {
-            occasion: change,
+            fault_change: change,
             lab_experiment: None,
             events: Vec::new(),
             verdict_at,
@@ -116,10 +116,10 @@ impl Walkthrough {
     /// `change.horizon()`.
     pub fn find(session: &Session, change: FaultChange) -> Walkthrough {
         let mut walkthrough = Walkthrough::without_events(session, change);
-        if walkthrough.occasion.is_repair {
+        if walkthrough.fault_change.is_repair {
             walkthrough.read_repair(session);
         } else if let Some(experiments) = ProtocolExperiments::of(session)
-            && let Some(trace) = Trace::of(session, walkthrough.occasion.fault.id)
+            && let Some(trace) = Trace::of(session, walkthrough.fault_change.fault.id)
         {
             walkthrough.read_fault(experiments, &trace);
         }
@@ -135,7 +135,7 @@ impl Walkthrough {
     }
 
     fn read_repair(&mut self, session: &Session) {
-        let fault = self.occasion.fault.id;
+        let fault = self.fault_change.fault.id;
         if let Some(TracePoint { record, at }) = session.fault_history(fault).healed
             && let Some(trace) = Trace::of(session, fault)
             && let Some(events) = readers::after_repair(&trace, record)
@@ -150,7 +150,7 @@ impl Walkthrough {
         // A fault that has had no effect has no events, and is judged early.
         if fault.activated.is_none() {
             self.verdict_at =
-                self.occasion.at + TOLERATED_AFTER + trace.session.usual_message_delay();
+                self.fault_change.at + TOLERATED_AFTER + trace.session.usual_message_delay();
             return;
         }
 
@@ -181,11 +181,11 @@ impl Walkthrough {
         let harms_quickly = !trace.cluster.is_failure_detector
             && matches!(fault.effect, FaultEffect::NodesDown | FaultEffect::ExtraLoad);
         let end_of_period = if is_experiment || harms_quickly {
-            self.occasion.at + VERDICT_PERIOD
+            self.fault_change.at + VERDICT_PERIOD
         } else {
             self.verdict_at
         };
-        let end_of_fault = fault.onset + self.occasion.duration();
+        let end_of_fault = fault.onset + self.fault_change.duration();
         end_of_period.max(end_of_fault)
     }
 

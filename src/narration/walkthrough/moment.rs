@@ -98,7 +98,8 @@ impl Moment {
     /// Shows that a paused member is declared dead as late as possible, so that the news has
     /// spread: just before the member resumes, or now if it is still paused.
     fn of_eviction(session: &Session, walkthrough: &Walkthrough, eviction: &KeyEvent) -> Moment {
-        let still_paused_at = match session.fault_history(walkthrough.occasion.fault.id).healed {
+        let still_paused_at = match session.fault_history(walkthrough.fault_change.fault.id).healed
+        {
             Some(resumption) => Instant(resumption.at.0 - 1),
             None => session.clock(),
         };

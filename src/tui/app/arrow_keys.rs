@@ -60,7 +60,7 @@ fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
         return false;
     }
     // A lesson's diagrams lay nodes out in various ways.
-    if lab.leading_exercise().is_some() {
+    if lab.controlling_exercise().is_some() {
         return true;
     }
     // On the overview of a cluster, this lets left and right reach every node.

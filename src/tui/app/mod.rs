@@ -324,9 +324,11 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
         stop_remedy_search(lab);
     }
 
-    let was_exercise_running = lab.leading_exercise().is_some_and(LessonController::lets_time_run);
+    let was_exercise_running =
+        lab.controlling_exercise().is_some_and(LessonController::lets_time_run);
     lab.tick(real_us, out_of_time);
-    let is_exercise_running = lab.leading_exercise().is_some_and(LessonController::lets_time_run);
+    let is_exercise_running =
+        lab.controlling_exercise().is_some_and(LessonController::lets_time_run);
     // With reduced motion, do not animate the request that travels across an incident's map.
     if reduced_motion && let Some(player) = lab.incident.shown_mut() {
         player.trip_us = None;

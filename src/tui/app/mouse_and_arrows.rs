@@ -78,7 +78,8 @@ fn click_target(state: &State, at: Position) -> ClickTarget {
     let clicked = state.drawn.rows.iter().filter(|(area, _)| area.contains(at));
     let numbers: Vec<usize> = clicked.map(|(_, number)| *number).collect();
 
-    let keys: Vec<Key> = numbers.iter().filter_map(|number| state.keymap.key_of(*number)).collect();
+    let keys: Vec<Key> =
+        numbers.iter().filter_map(|number| state.keymap.key_with_click_id(*number)).collect();
     if !keys.is_empty() {
         return ClickTarget::KeyHint(keys);
     }

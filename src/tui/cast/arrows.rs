@@ -6,7 +6,7 @@
 //! side, each in its own *lane*.
 
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lessons::course::picture::{Actor, Row, Scene, Trouble};
+use crate::lessons::course::picture::{Actor, Anomaly, Row, Scene};
 use crate::tui::views::message_chart;
 use crate::tui::widgets::stage::{Colours, Delivery, FORGED_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
@@ -32,7 +32,7 @@ pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> 
                 labels: labels(scene, row),
                 names: Vec::new(),
                 mark: '●',
-                colours: colours(row.trouble),
+                colours: colours(row.anomaly),
                 delivery: outcome(&scene.actors[row.from], &scene.actors[to], lost_at),
                 progress,
                 // A message that has finished its way is drawn as a complete arrow.
@@ -91,17 +91,17 @@ fn labels(scene: &Scene, row: &Row) -> Vec<String> {
 
 /// Marks the label of a forged message, so that it can be recognised without colour.
 fn marked(row: &Row, label: &str) -> String {
-    match row.trouble {
-        Some(Trouble::Forged) => format!("{FORGED_MARK} {label}"),
+    match row.anomaly {
+        Some(Anomaly::Forged) => format!("{FORGED_MARK} {label}"),
         _ => label.to_owned(),
     }
 }
 
 /// Returns the colours of a message. `Active` is the colour of an active fault.
-const fn colours(trouble: Option<Trouble>) -> Colours {
+const fn colours(trouble: Option<Anomaly>) -> Colours {
     match trouble {
-        Some(Trouble::Forged) => Colours { line: StyleRole::Active, label: StyleRole::Active },
-        Some(Trouble::Failing) => Colours { line: StyleRole::Failure, label: StyleRole::Failure },
+        Some(Anomaly::Forged) => Colours { line: StyleRole::Active, label: StyleRole::Active },
+        Some(Anomaly::Failing) => Colours { line: StyleRole::Failure, label: StyleRole::Failure },
         None => Colours { line: StyleRole::Muted, label: StyleRole::Title },
     }
 }

@@ -353,7 +353,7 @@ fn state_note(actor: &Actor) -> Option<&'static str> {
     if actor.state != ProcessState::Up {
         return Some(state_word(actor.state));
     }
-    let previous_state = actor.was?;
+    let previous_state = actor.recent_stop?;
     match previous_state {
         ProcessState::Down => Some("restarted"),
         _ => Some("resumed"),

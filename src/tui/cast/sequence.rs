@@ -123,7 +123,7 @@ fn messages_have_several_epochs(scene: &Scene) -> bool {
             continue;
         };
         epochs.insert(epoch);
-        if let Some(sender) = &scene.actors[event.from].standing
+        if let Some(sender) = &scene.actors[event.from].heading_role
             && let Some((_, sender_epoch)) = sender.epoch
         {
             epochs.insert(sender_epoch);
@@ -135,12 +135,12 @@ fn messages_have_several_epochs(scene: &Scene) -> bool {
 fn headings(scene: &Scene, shows_details: bool) -> Vec<Lifeline> {
     // A term means something only beside another one.
     let epochs: BTreeSet<_> =
-        scene.actors.iter().filter_map(|actor| actor.standing.as_ref()?.epoch).collect();
+        scene.actors.iter().filter_map(|actor| actor.heading_role.as_ref()?.epoch).collect();
     let shows_epochs = shows_details || epochs.len() > 1;
 
     let mut headings = Vec::new();
     for actor in &scene.actors {
-        let mut lifeline = lifelines::with_heading(actor.name.clone(), actor.standing.as_ref());
+        let mut lifeline = lifelines::with_heading(actor.name.clone(), actor.heading_role.as_ref());
         if !shows_epochs {
             lifeline.epoch = None;
         }

@@ -180,7 +180,7 @@ impl Figure<'_> {
         let pointed = anchors.point(&picture, pointers, canvas);
 
         // The cast selects messages by words. Report the words whose messages were all left out.
-        let wanted_words = picture.scenes.iter().flat_map(|scene| &scene.wanted);
+        let wanted_words = picture.scenes.iter().flat_map(|scene| &scene.matched_filters);
         let omitted = wanted_words.filter(|word| !anchors.drawn_words.contains(word));
         FigureReport {
             picture: Rect { height: height.min(area.height), ..area },

@@ -102,7 +102,7 @@ fn refusal(
     snapshot: &Snapshot,
     action: Action,
 ) -> Option<&'static str> {
-    let is_led_by_lesson = lab.leading_exercise().is_some();
+    let is_led_by_lesson = lab.controlling_exercise().is_some();
     match action {
         Action::Why | Action::Observe | Action::Details | Action::Compare if is_led_by_lesson => {
             Some("This would give the answers away. Press F for the lab.")
@@ -122,7 +122,7 @@ fn refusal(
 
 /// Handles an action that opens, closes or scrolls a page, or changes what is selected.
 fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Handled {
-    let is_led_by_lesson = lab.leading_exercise().is_some();
+    let is_led_by_lesson = lab.controlling_exercise().is_some();
     let user_controls_time = lab.user_controls_time();
     let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     match action {

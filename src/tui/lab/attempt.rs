@@ -215,7 +215,7 @@ impl Lab {
 
     /// Records the frames of the run so far, if this is the first task.
     fn record_frames(&mut self) {
-        let Some(exercise) = self.leading_exercise() else { return };
+        let Some(exercise) = self.controlling_exercise() else { return };
         if !exercise.is_first_task() {
             return;
         }
@@ -278,7 +278,7 @@ impl Lab {
     fn narration_of_attempt(&self) -> Option<&Narration> {
         let acted_at = self.attempt()?.acted_at;
         let narration = self.pacing.narrator.narration.as_ref()?;
-        (narration.walkthrough.occasion.at >= acted_at).then_some(narration)
+        (narration.walkthrough.fault_change.at >= acted_at).then_some(narration)
     }
 
     /// Returns whether the lab's own pace would keep the learner waiting for the result.

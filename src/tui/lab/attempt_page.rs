@@ -90,7 +90,7 @@ impl Lab {
         let run = Assessment::with_scene(&self.session, &self.scene);
         let Some(latest) = run.faults.last() else { return String::new() };
         // The first task comes before terms such as error and failure are taught.
-        if self.leading_exercise().is_some_and(LessonController::is_first_task) {
+        if self.controlling_exercise().is_some_and(LessonController::is_first_task) {
             return String::new();
         }
 

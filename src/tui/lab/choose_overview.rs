@@ -63,7 +63,7 @@ impl Lab {
     /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
     /// needs the plain overview of one run: no incident, comparison, point of view or lesson.
     pub(crate) fn can_show_service_levels(&self) -> bool {
-        let in_lesson = self.leading_exercise().is_some();
+        let in_lesson = self.controlling_exercise().is_some();
         self.incident.shown().is_none()
             && !self.is_comparing()
             && self.viewpoint().is_none()

@@ -92,7 +92,7 @@ const fn change_of(variant: &RunVariant) -> Option<&Change> {
 fn has_finished_walkthrough(subject: &Subject, now: Instant) -> bool {
     let Some(walkthrough) = &subject.walkthrough else { return false };
     let has_effect = !walkthrough.events.is_empty() || subject.finding.is_some();
-    has_effect && !walkthrough.occasion.is_repair && walkthrough.verdict_at <= now
+    has_effect && !walkthrough.fault_change.is_repair && walkthrough.verdict_at <= now
 }
 
 impl Lab {

@@ -45,7 +45,7 @@ impl Lab {
 
         let this_side = Side::of(this_run, moment);
         let mut other_side = Side::of(other_run, other_moment);
-        other_side.shift = self.shift_in_other_run(comparison, fault);
+        other_side.fault_difference = self.shift_in_other_run(comparison, fault);
         let results = if self.compared.shares_fault {
             results::of(&runs, self.compared.suggestion)
         } else {
@@ -104,7 +104,7 @@ impl Lab {
     fn played_walkthrough_of(&self, fault: &Fault) -> Walkthrough {
         let injection = FaultChange { fault: fault.clone(), at: fault.at, is_repair: false };
         let mut walkthrough = match &self.pacing.narrator.narration {
-            Some(narration) if narration.walkthrough.occasion == injection => {
+            Some(narration) if narration.walkthrough.fault_change == injection => {
                 narration.walkthrough.clone()
             }
             _ => Walkthrough::find(&until_repair(&self.session, fault), injection),

@@ -150,7 +150,7 @@ impl Lab {
     /// Returns the violation that the task's goal asks for. If the run violates several of the
     /// properties that the goal names, the one named first counts.
     fn goal_finding(&self) -> Option<&Finding> {
-        let (_, task) = self.leading_exercise()?.course_task()?;
+        let (_, task) = self.controlling_exercise()?.course_task()?;
         let mut parts = vec![&task.goal];
         while let Some(part) = parts.pop() {
             parts.extend(part.parts().iter().rev());
@@ -167,7 +167,8 @@ impl Lab {
     /// that the lab has narrated lead to the finding, selects nothing, so that it opens on those.
     pub(crate) fn select_goal_finding(&mut self) {
         let Some(finding) = self.goal_finding() else { return };
-        let is_first_task = self.leading_exercise().is_some_and(LessonController::is_first_task);
+        let is_first_task =
+            self.controlling_exercise().is_some_and(LessonController::is_first_task);
         // An overload is metastable only once it outlasts its fault, and the narration ends sooner.
         let is_metastable = properties::is(finding, &[&metastable::KIND]);
         let has_events = !self.subject().steps().is_empty();
@@ -179,7 +180,7 @@ impl Lab {
     /// Selects the sentence of the open explanation at which the goal's violation happened. Without
     /// a violation, selects the one at which the goal was reached.
     pub(crate) fn select_goal_step(&mut self) {
-        let Some(exercise) = self.leading_exercise() else { return };
+        let Some(exercise) = self.controlling_exercise() else { return };
         let Some((_, task)) = exercise.course_task() else { return };
         let Some(goal) = exercise.tutor().named_events().get(&task.name) else { return };
 

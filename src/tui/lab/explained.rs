@@ -222,7 +222,7 @@ mod tests {
                     assert!(nodes.iter().all(is_drawn), "{}", line.text);
                 }
                 if let Exhibit::AffectedRequest { .. } | Exhibit::Losses(..) = line.exhibit {
-                    let passage = pointed.passage().expect("it is a message");
+                    let passage = pointed.route().expect("it is a message");
                     let is_lost = matches!(passage.end, End::Lost(_));
                     assert!(is_lost || passage.is_delayed, "{}: {pointed:?}", line.text);
                     checked += 1;

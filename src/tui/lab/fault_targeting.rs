@@ -336,7 +336,7 @@ impl Lab {
     /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
         let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
-        let in_lesson = self.leading_exercise().is_some();
+        let in_lesson = self.controlling_exercise().is_some();
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
 

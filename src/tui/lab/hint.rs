@@ -238,7 +238,7 @@ impl<'a> Situation<'a> {
 
     /// Suggests the next experiment, or else a failure class that the user has not tried.
     fn next_fault_hint(&self) -> Option<TourStep> {
-        let untried_class = TourStep::Done;
+        let untried_class = TourStep::TryNextClass;
         if self.is_trying_classes() {
             return Some(untried_class);
         }

@@ -49,7 +49,7 @@ impl Lab {
     pub(in crate::tui) fn has_own_selection(&self) -> bool {
         let opened_on = self.incident.player().and_then(|player| player.opened_on);
         let preselected =
-            opened_on.or_else(|| self.leading_exercise()?.tutor().selects(self.session()));
+            opened_on.or_else(|| self.controlling_exercise()?.tutor().selects(self.session()));
         match self.selection() {
             Selection::Nothing => false,
             Selection::Member(member) => Some(member) != preselected,

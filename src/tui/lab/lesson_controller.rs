@@ -422,7 +422,7 @@ impl LessonController {
 
 impl Lab {
     /// Returns the lesson that controls the run, unless the learner has left it for the lab.
-    pub(in crate::tui) fn leading_exercise(&self) -> Option<&LessonController> {
+    pub(in crate::tui) fn controlling_exercise(&self) -> Option<&LessonController> {
         self.exercise().filter(|exercise| exercise.controls_run())
     }
 

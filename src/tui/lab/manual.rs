@@ -57,7 +57,7 @@ pub(super) struct UndoPoint {
 /// Returns whether a script's nodes are still starting. The lab skips start-up, so that the user's
 /// first key press plays the script's first action.
 fn is_starting(director: &Director) -> bool {
-    let Some(next_line) = director.cues.front() else { return false };
+    let Some(next_line) = director.pending_lines.front() else { return false };
     matches!(next_line.sentence, Sentence::Start { .. }) || !director.is_quiet()
 }
 
@@ -104,7 +104,7 @@ impl Lab {
 
     /// Returns whether a script is in control, and has lines left.
     pub(in crate::tui) fn has_next_line(&self) -> bool {
-        if self.session.director().is_some_and(|director| !director.cues.is_empty()) {
+        if self.session.director().is_some_and(|director| !director.pending_lines.is_empty()) {
             return true;
         }
         // The next input may be a sentence that the user has typed. It is a line of the script only
@@ -353,7 +353,7 @@ impl Lab {
     /// Lets the timers run again.
     pub(in crate::tui) fn resume(&mut self) -> Result<(), String> {
         if let Some(director) = self.session.director()
-            && (director.is_manual || !director.cues.is_empty() || !director.is_quiet())
+            && (director.is_manual || !director.pending_lines.is_empty() || !director.is_quiet())
         {
             return self.apply_sentence(&Sentence::StartClock.to_string());
         }

@@ -326,7 +326,7 @@ impl Lab {
     /// Returns whether the overview should mark which faults are causes. Lessons and slides name
     /// the causes themselves, and an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
-        let is_taught = self.leading_exercise().is_some() && self.attempt().is_none();
+        let is_taught = self.controlling_exercise().is_some() && self.attempt().is_none();
         let are_causes_named = self.is_in_talk() || is_taught;
         if are_causes_named || self.incident.shown().is_some() {
             return false;

@@ -279,9 +279,9 @@ impl Lab {
         let mut blames = self.attribution.blames();
         if let Some(Narration { walkthrough, stage: Progress::Events(_) }) =
             &self.pacing.narrator.narration
-            && !walkthrough.occasion.is_repair
+            && !walkthrough.fault_change.is_repair
         {
-            let fault = walkthrough.occasion.fault.id;
+            let fault = walkthrough.fault_change.fault.id;
             blames.retain(|id, blame| *id != fault || matches!(blame, Blame::Caused(_)));
         }
         blames

@@ -192,7 +192,7 @@ impl Questions {
 /// the only page about the latest fault.
 fn may_blame_other_fault(run: &Assessment<'_>, subject: &Subject) -> bool {
     let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
-    is_latent || subject.is_cleared || run.other_fault().is_some()
+    is_latent || subject.fails_without_fault || run.other_fault().is_some()
 }
 
 /// Returns whether a finding was raised at one of the recap's events. Jumping to such an event
@@ -209,7 +209,7 @@ fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
     }
     let mut masked = contained(run.session, &[].into());
     if let Some(walkthrough) = &subject.walkthrough {
-        masked.retain(|episode| episode.faults.contains(&walkthrough.occasion.fault.id));
+        masked.retain(|episode| episode.faults.contains(&walkthrough.fault_change.fault.id));
     }
     masked.pop().map(|episode| episode.finding)
 }

@@ -71,7 +71,7 @@ impl Recap {
         containment: Option<&Containment>,
     ) -> Option<Recap> {
         let walkthrough = subject.walkthrough.as_ref()?;
-        let id = walkthrough.occasion.fault.id;
+        let id = walkthrough.fault_change.fault.id;
         let mut recap = Recap { question: format!("What has {id} done?"), ..Recap::default() };
         recap.add_faults(run, walkthrough);
 
@@ -90,7 +90,7 @@ impl Recap {
         recap.insert_direct_error(run, walkthrough);
 
         // A rerun without this fault had the same failures, so do not list them as its result.
-        if subject.is_cleared {
+        if subject.fails_without_fault {
             let text = format!("none of its own: {}", wording::cleared(id));
             recap.add(Link::Failure, &text, run.now);
             return Some(recap);
@@ -199,7 +199,7 @@ impl Recap {
 
     /// Adds one entry that names the walkthrough's fault, and any that were active with it.
     fn add_faults(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
-        let fault = &walkthrough.occasion.fault;
+        let fault = &walkthrough.fault_change.fault;
         let is_latent = run.session.fault_history(fault.id).activated.is_none();
         if is_latent {
             let text =
@@ -290,7 +290,7 @@ impl Recap {
 /// Lists the walkthrough's fault and the newest others that were active with it. A repaired fault
 /// is listed alone while another is active, because its page then omits the harm.
 pub(super) fn involved_faults(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
-    let fault = &walkthrough.occasion.fault;
+    let fault = &walkthrough.fault_change.fault;
     if is_repair_beside_other_fault(run, walkthrough) {
         return vec![fault.id];
     }
@@ -305,7 +305,7 @@ pub(super) fn involved_faults(run: &Assessment<'_>, walkthrough: &Walkthrough) -
 }
 
 fn is_repair_beside_other_fault(run: &Assessment<'_>, walkthrough: &Walkthrough) -> bool {
-    walkthrough.occasion.is_repair && run.other_fault().is_some()
+    walkthrough.fault_change.is_repair && run.other_fault().is_some()
 }
 
 /// Names the error that the fault has caused at once.

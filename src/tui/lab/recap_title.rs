@@ -23,8 +23,8 @@ pub(super) fn about_ending(
     outcome: Option<Outcome<'_>>,
     last_link: Link,
 ) -> Option<String> {
-    let fault = walkthrough.occasion.fault.id;
-    if walkthrough.occasion.is_repair {
+    let fault = walkthrough.fault_change.fault.id;
+    if walkthrough.fault_change.is_repair {
         return Some(if involved_faults(run, walkthrough).len() > 1 {
             "What have the faults done, and what has healing done?".to_owned()
         } else {

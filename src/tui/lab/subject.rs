@@ -21,11 +21,11 @@ impl Lab {
 
         // Clear the fault of blame if the run has failed, but also fails in reruns without it.
         if let Some(walkthrough) = &subject.walkthrough
-            && !walkthrough.occasion.is_repair
+            && !walkthrough.fault_change.is_repair
         {
             let blames = self.blames();
-            let blame = blames.get(&walkthrough.occasion.fault.id);
-            subject.is_cleared = run.failure().is_some()
+            let blame = blames.get(&walkthrough.fault_change.fault.id);
+            subject.fails_without_fault = run.failure().is_some()
                 && matches!(blame, Some(Blame::NotACause | Blame::NotNeeded));
         }
 

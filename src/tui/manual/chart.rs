@@ -176,7 +176,7 @@ fn members_by_importance(
 
     // The clients of a script have their lifelines from its start, so that nothing moves.
     if let Some(director) = lab.session().director() {
-        for cue in &director.cues {
+        for cue in &director.pending_lines {
             if let Sentence::Request { client, .. } = cue.sentence {
                 add(client);
             }

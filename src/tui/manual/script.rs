@@ -54,7 +54,7 @@ pub(super) fn draw(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
     }
 
     // Drop the oldest rows that do not fit.
-    let has_next = !director.cues.is_empty();
+    let has_next = !director.pending_lines.is_empty();
     let below_title = usize::from(area.height - 1);
     let room = if has_next { below_title.saturating_sub(NEXT_ROWS_MIN) } else { below_title };
     rows.drain(..rows.len().saturating_sub(room));
@@ -65,7 +65,7 @@ pub(super) fn draw(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
     if has_next {
         rows.push(vec![(StyleRole::Title, "NEXT".to_owned())]);
     }
-    for cue in director.cues.iter().filter(|cue| is_shown(cue)).take(below_title) {
+    for cue in director.pending_lines.iter().filter(|cue| is_shown(cue)).take(below_title) {
         rows.extend(wrap(StyleRole::Muted, &cue.sentence.to_string(), area.width, canvas.theme));
     }
     draw_rows(&rows, area, canvas);

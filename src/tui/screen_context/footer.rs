@@ -164,7 +164,7 @@ impl Context<'_> {
     /// Makes keys that have been drawn clickable.
     pub fn add_buttons(&self, buttons: Vec<KeySpot>, drawn: &mut Drawn) {
         for button in buttons {
-            if let Some(number) = self.keymap.number_of(&button.key) {
+            if let Some(number) = self.keymap.click_id_of(&button.key) {
                 drawn.rows.push((button.area, number));
             }
         }

@@ -32,7 +32,7 @@ pub(crate) enum Front<'a> {
 impl<'a> Front<'a> {
     /// Returns the screen of a run that nothing covers.
     pub fn of_run(lab: &'a Lab, presenter: Option<&'a Presenter>) -> Front<'a> {
-        if let Some(exercise) = lab.leading_exercise() {
+        if let Some(exercise) = lab.controlling_exercise() {
             return Front::Exercise(lab, exercise);
         }
         // Show the slide for as long as the run is in the state that the talk prescribes.

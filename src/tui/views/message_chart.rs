@@ -114,7 +114,7 @@ impl Chart {
         canvas: &mut Canvas<'_>,
     ) -> Drawing {
         let bars = |lifeline: usize, at: u32| {
-            history.lasting(self.members[lifeline], EventId(at)).map(lifelines::bar)
+            history.lifeline_state(self.members[lifeline], EventId(at)).map(lifelines::bar)
         };
         self.sequence.draw(&bars, options, area, canvas)
     }

@@ -134,7 +134,7 @@ impl Excerpt<'_> {
     /// Returns the record at which a message's sender stopped, if the message was in flight then.
     fn sender_stop_in_flight(&self, message: &DiagramEntry) -> Option<EventId> {
         let sender = Some(message.source);
-        let stop = navigation::forward_from(self.session, message.passage()?.sent)
+        let stop = navigation::forward_from(self.session, message.route()?.sent)
             .take_while(|record| record.id < message.record)
             .find(|record| record.who == sender && matches!(record.what, EventKind::Life(_)))?;
         Some(stop.id)

@@ -79,7 +79,7 @@ impl<'a> Remark<'a> {
     fn choose(context: &Context<'_>, verdict: Verdict<'a>) -> Remark<'a> {
         let Context { run, fault, walkthrough, .. } = *context;
         let outcome = verdict.outcome;
-        let is_repair = walkthrough.occasion.is_repair;
+        let is_repair = walkthrough.fault_change.is_repair;
 
         if matches!(outcome, Outcome::Latent(_)) {
             let is_healed = fault.healed.is_some();

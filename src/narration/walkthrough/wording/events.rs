@@ -25,7 +25,7 @@ const SENTENCE_MAX: usize = 100;
 /// Describes an event, without a capital or a full stop.
 pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
     let statement = statement(session, event);
-    if event.fact.is_aside() { format!("meanwhile, {statement}") } else { statement }
+    if event.fact.is_for_contrast() { format!("meanwhile, {statement}") } else { statement }
 }
 
 #[expect(clippy::too_many_lines, reason = "one sentence for each fact")]

@@ -80,7 +80,7 @@ struct HeldByRule {
 pub(crate) struct Director {
     pub clock: Clock,
     /// The script's lines that have not begun.
-    pub cues: VecDeque<ScriptLine>,
+    pub pending_lines: VecDeque<ScriptLine>,
     /// The lines that have begun, each with the ID of the first trace record after its start.
     pub begun: Vec<(ScriptLine, EventId)>,
     /// The lines that did nothing, by index.
@@ -221,9 +221,9 @@ impl DirectedRun<'_> {
         self.stop_clock();
         if self.kernel.now == Instant::ZERO {
             self.silence_clients();
-            return self.director.cues.push_back(script_line);
+            return self.director.pending_lines.push_back(script_line);
         }
-        self.director.cues.clear();
+        self.director.pending_lines.clear();
         self.director.is_manual = true;
         self.begin(script_line);
     }
@@ -262,13 +262,15 @@ impl DirectedRun<'_> {
     /// Begins the next action together with its rules.
     fn next_line(&mut self) {
         self.end_rules();
-        let Some(script_line) = self.director.cues.pop_front() else { return self.finish() };
+        let Some(script_line) = self.director.pending_lines.pop_front() else {
+            return self.finish();
+        };
         let line = script_line.line;
         self.begin(script_line);
 
         let belongs_to_action =
             |next: &mut ScriptLine| next.sentence.is_rule() || next.line == line;
-        while let Some(script_line) = self.director.cues.pop_front_if(belongs_to_action) {
+        while let Some(script_line) = self.director.pending_lines.pop_front_if(belongs_to_action) {
             self.begin(script_line);
         }
     }

@@ -99,7 +99,10 @@ pub(super) fn can_begin_lab_experiment(context: &Context<'_>) -> Result<(), Text
 
 pub(super) fn may_go_on_in_other_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(lab.leading_exercise().is_none(), "This does not work in a task. Open the lab first.")?;
+    require(
+        lab.controlling_exercise().is_none(),
+        "This does not work in a task. Open the lab first.",
+    )?;
     lab.continuation_refusal().map_or(Ok(()), Err)
 }
 
@@ -233,7 +236,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
 
     if !lab.details {
         // An exercise handles Enter itself once its step is complete, so here it is incomplete.
-        if let Some(exercise) = lab.leading_exercise() {
+        if let Some(exercise) = lab.controlling_exercise() {
             return Err(exercise.pending_instruction());
         }
         let runs_are_identical =

@@ -34,7 +34,7 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
 
 /// Injects a fault, or first asks for its variant if its class has several.
 pub(super) fn inject(state: &mut State, command: Command) {
-    let exercise = state.lab.as_ref().and_then(|lab| lab.leading_exercise());
+    let exercise = state.lab.as_ref().and_then(|lab| lab.controlling_exercise());
     let variant = match command {
         // The course's first task skips the menu, and injects the variant that solves it.
         Command::Action(Action::Class(digit))

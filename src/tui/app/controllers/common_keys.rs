@@ -158,7 +158,7 @@ fn return_home(state: &mut State) {
     state.handle_requests(vec![Request::Home]);
 
     let is_finished = state.lab.as_deref().is_some_and(|lab| {
-        lab.has_reached_goal() || lab.leading_exercise().is_some_and(LessonController::is_over)
+        lab.has_reached_goal() || lab.controlling_exercise().is_some_and(LessonController::is_over)
     });
     if is_finished {
         return;

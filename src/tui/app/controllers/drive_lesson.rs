@@ -271,7 +271,7 @@ pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
 /// Returns how many rows of the lesson's page do not fit on the screen.
 pub(crate) fn hidden_rows(state: &State) -> usize {
     let Some(lab) = state.lab.as_deref() else { return 0 };
-    let Some(exercise) = lab.leading_exercise() else { return 0 };
+    let Some(exercise) = lab.controlling_exercise() else { return 0 };
 
     // Draw the page off screen to measure it.
     let context = state.context();

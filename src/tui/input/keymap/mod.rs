@@ -227,13 +227,13 @@ impl Keymap {
     }
 
     /// Returns the click ID of the key with this name. See `FIRST_CLICK_ID`.
-    pub(crate) fn number_of(&self, name: &str) -> Option<usize> {
+    pub(crate) fn click_id_of(&self, name: &str) -> Option<usize> {
         let key = parse(name)?;
         Some(FIRST_CLICK_ID + self.bindings.iter().position(|binding| binding.key == key)?)
     }
 
     /// Returns the key that has this click ID.
-    pub(crate) fn key_of(&self, click_id: usize) -> Option<Key> {
+    pub(crate) fn key_with_click_id(&self, click_id: usize) -> Option<Key> {
         self.bindings.get(click_id.checked_sub(FIRST_CLICK_ID)?).map(|binding| binding.key)
     }
 

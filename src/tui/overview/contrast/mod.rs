@@ -56,7 +56,7 @@ pub(crate) struct Side {
     /// The word for the run's verdict, if that says more than the headline's word for its state.
     verdict_word: Option<StyledWord>,
     /// How the fault differs from the first run's, if it does. Set only on the second run's side.
-    pub shift: Option<FaultDifference>,
+    pub fault_difference: Option<FaultDifference>,
 }
 
 /// How a fault differs from the same fault in the first run.
@@ -118,7 +118,7 @@ impl Side {
     pub fn of(assessment: &Assessment<'_>, deciding_moment: Moment) -> Side {
         let illustration = Illustration::of_moment(assessment.session, &deciding_moment);
         let verdict_word = comparison_word(assessment);
-        Side { deciding_moment, illustration, verdict_word, shift: None }
+        Side { deciding_moment, illustration, verdict_word, fault_difference: None }
     }
 
     fn draw(
@@ -156,7 +156,9 @@ impl Side {
     ) {
         let mut area = rows.top(CAPTION_ROWS);
         let caption = self.caption(summary);
-        if let Some(note) = self.shift.and_then(|difference| difference.wordings(summary)) {
+        if let Some(note) =
+            self.fault_difference.and_then(|difference| difference.wordings(summary))
+        {
             put_fitting(canvas, (area.x, area.y), note, StyleRole::Active);
 
             // Move the caption down below the note. If the caption needs all its rows, the picture

@@ -67,7 +67,7 @@ pub(crate) enum TourStep {
     Restart,
     /// The user has finished both experiments, or has tried a class and its defence, and has
     /// injected nothing since.
-    Done,
+    TryNextClass,
 }
 
 /// Suggests the next step of the tour. If there is none, falls back to `read`.
@@ -152,7 +152,7 @@ fn tour_hint(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Op
             };
             Next::new(keymap.key(Action::Again), format!("{reason} Restart to try the next class."))
         }
-        TourStep::Repair(None) | TourStep::Done => {
+        TourStep::Repair(None) | TourStep::TryNextClass => {
             untried_class::suggest(summary, selected, &|action| keymap.key(action))
         }
     })

@@ -85,7 +85,7 @@ fn numbered_steps(
 
 /// Describes the injection or the repair itself, which comes before the first step.
 fn describe_change(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
-    let change = &walkthrough.occasion;
+    let change = &walkthrough.fault_change;
     if !change.is_repair {
         // Say what the fault did, whatever its status. The sentence stays until the first step, so
         // "has not acted yet" could become false on screen.
@@ -114,7 +114,7 @@ fn verdict_sentences<'a>(
         sentence = with_time(summary, finding, &sentence);
     }
 
-    let fails_without_fault = summary.subject.is_cleared;
+    let fails_without_fault = summary.subject.fails_without_fault;
     let remark = wording::remark(&summary.assessment, walkthrough, verdict, fails_without_fault);
     [sentence, remark.map(|remark| english::sentence(&remark)).unwrap_or_default()]
 }

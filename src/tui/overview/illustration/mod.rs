@@ -62,7 +62,7 @@ fn sequence_diagram(session: &Session, step: &KeyEvent) -> Option<Diagram> {
     }
 
     let entries = excerpt.entries(&ValueNames::of_run(session));
-    let has_message = entries.iter().any(|(_, entry)| entry.passage().is_some());
+    let has_message = entries.iter().any(|(_, entry)| entry.route().is_some());
     if !has_message {
         return None;
     }

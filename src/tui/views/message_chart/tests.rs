@@ -57,7 +57,7 @@ fn in_every_moment_a_message_leaves_where_it_was_sent() {
     for (name, text) in MOMENTS.iter().filter(|it| !it.0.starts_with("phi")) {
         let mut session = start(text);
         session.advance_to(Instant::ZERO, u64::MAX);
-        while session.director().is_some_and(|it| !it.cues.is_empty() || !it.is_quiet()) {
+        while session.director().is_some_and(|it| !it.pending_lines.is_empty() || !it.is_quiet()) {
             session.step();
         }
         let late = check(&session, name);

@@ -106,7 +106,7 @@ fn draw_window(
     let sequence =
         shapes::build_sequence(window, &history, &columns, &visible.lines, options.target);
     let bar_at = |lifeline: usize, at: u32| match columns.lifelines[lifeline] {
-        Column::Node(node) => history.lasting(node, EventId(at)).map(lifelines::bar),
+        Column::Node(node) => history.lifeline_state(node, EventId(at)).map(lifelines::bar),
         _ => None,
     };
     let layout = sequence::Options { has_captions: true, ..sequence::Options::default() };

@@ -76,7 +76,7 @@ fn node_lifeline(window: &TraceWindow<'_>, history: &StateHistory, node: Address
     }
 
     let plain = Lifeline::named(node.to_string());
-    let Some(state) = history.lasting(node, window.last_record()) else {
+    let Some(state) = history.lifeline_state(node, window.last_record()) else {
         return plain;
     };
     let bar = lifelines::bar(state);

@@ -28,7 +28,7 @@ fn moment(name: &str) -> &'static str {
 fn act(scenario: Scenario, seed: u64) -> Session {
     let mut session = Session::new(scenario, seed);
     session.advance_to(Instant::ZERO, u64::MAX);
-    while session.director().is_some_and(|it| !it.cues.is_empty() || !it.is_quiet()) {
+    while session.director().is_some_and(|it| !it.pending_lines.is_empty() || !it.is_quiet()) {
         assert!(
             session.step() && session.position().moves < 100_000,
             "{}",

@@ -30,7 +30,7 @@ pub fn is_true(session: &Session, walkthrough: &Walkthrough, event: &KeyEvent) -
         .or_else(|| step.of_nodes(&event.fact));
     record.id < session.next_record()
         && checked.unwrap_or(true)
-        && event.at > walkthrough.occasion.at
+        && event.at > walkthrough.fault_change.at
 }
 
 impl Step<'_> {
