@@ -118,7 +118,7 @@ impl IncidentRun {
         for repair in self.incident.repairs.iter().filter(|repair| self.holds_now(&repair.when)) {
             match repair.apply(scenario, at) {
                 Some(changed) => return Ok((repair, changed)),
-                // The scenario already has this repair, but the latest sample does not show it yet.
+                // The sample still calls for the repair, but the scenario cannot take it again.
                 None => is_under_way = true,
             }
         }

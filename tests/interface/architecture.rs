@@ -577,8 +577,17 @@ fn a_cycle_is_found_however_its_import_is_written() {
 
 #[test]
 fn the_core_of_cause_analysis_names_no_property_or_protocol() {
-    let core =
-        ["analysis", "episodes.rs", "conditions/select_relevant.rs", "conditions/condition_log.rs"];
+    let core = [
+        "analysis",
+        "episodes.rs",
+        "conditions/condition_log.rs",
+        "conditions/connection.rs",
+        "conditions/exclusions.rs",
+        "conditions/failure.rs",
+        "conditions/fault_origin.rs",
+        "conditions/grouping.rs",
+        "conditions/select_relevant.rs",
+    ];
     let properties = faultlab::oracles::ORACLES.iter().map(|kind| kind.property);
     let names: Vec<&str> =
         properties.chain(faultlab::protocols::PROTOCOLS.iter().map(|it| it.name)).collect();

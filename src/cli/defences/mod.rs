@@ -216,9 +216,9 @@ impl<'a> Search<'a> {
         self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones)
     }
 
-    /// Classifies a mechanism that is on, but never acted and prevented none of the harm that it
-    /// is meant for. `without` is the rerun with it off. Returns `None` if the rerun is worse in
-    /// some other way, since the mechanism is then neither idle nor ineffective.
+    /// Classifies a mechanism that is on, but has no action in the trace and prevented none of
+    /// the harm that it is meant for. `without` is the rerun with it off. Returns `None` if the
+    /// rerun is worse in some other way, since the mechanism is then neither idle nor ineffective.
     fn assess_inactive(&self, switch: Switch, without: &Run) -> Option<Defence> {
         if without.harm.is_unsafe() {
             return self.run.harm.is_unsafe().then_some(Defence::Ineffective(switch));
@@ -247,8 +247,8 @@ impl<'a> Search<'a> {
         Some(Defence::Off(switch, self.why_unharmed(switch, &with)))
     }
 
-    /// Returns whether the run has any harm that the `missing` defence might be expected to
-    /// prevent. `with` is the rerun that has the defence.
+    /// Returns whether the run suffered too much to be described as unharmed without the `missing`
+    /// defence. `with` is the rerun that has the defence.
     fn has_suffered(&self, missing: Switch, with: &Run) -> bool {
         let harm = &self.run.harm;
         if harm.is_unsafe() {

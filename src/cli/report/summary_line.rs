@@ -1,7 +1,7 @@
 //! The first line of the report: the status, the effect on clients and its cause.
 //!
 //! ```text
-//! UNAVAILABLE  3 of 50 requests timed out. Cause: crash-stop of the leader n1.
+//! UNAVAILABLE  3 of 50 requests timed out (6%). Cause: crash-stop of the leader n1.
 //! ```
 //!
 //! `summary_effect` and `summary_cause` each write their sentence in several wordings, longest

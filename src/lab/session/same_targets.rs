@@ -76,8 +76,8 @@ fn first_of_domain(
         nodes.find(|node| domain_of(node) == hit_domain)
     } else {
         // The hit nodes span several domains, so the fault is a partition, whose targets are its
-        // smaller side. If a zone with n1, n2 and n3 is cut off from n4 and n5, the targets are n4
-        // and n5. So the domain consists of the nodes that were not hit.
+        // smaller side. If a zone with n1, n2 and n3 is partitioned from n4 and n5 in two other
+        // zones, the targets are n4 and n5. So the domain consists of the nodes that were not hit.
         nodes.find(|node| !hit.contains(node))
     }
 }

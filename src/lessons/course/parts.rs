@@ -118,7 +118,7 @@ impl Part {
     }
 
     /// Fills in which values a line of this part can have, and whether it shows a state. The values
-    /// serve to reject a claim such as `n1.role != banana`, which would always hold.
+    /// serve to reject the claim `n1.role = banana`, and to warn about `n1.role != banana`.
     fn annotate(&self, line: Line) -> Line {
         let is_state = self.shows_state() && matches!(line.cell, Cell::Text(..));
         Line { values: self.possible_values().unwrap_or(line.values), is_state, ..line }

@@ -57,7 +57,7 @@ pub(crate) enum Outcome<'a> {
     Lagging(Address),
     /// No request has failed, but replicas have differed for too long.
     Diverged,
-    /// Some requests have failed, but none is failing now.
+    /// No request is failing now. Either some have failed, or a tolerated fault has been repaired.
     Recovered,
     /// Some requests are failing, or too many are slow.
     Degraded,

@@ -145,10 +145,9 @@ impl Cluster<'_> {
         ]
     }
 
-    /// Names the request that a replica accepted, and highlights a conflict. If the correct
-    /// replicas n2 and n3 accepted A and B in the same view, the later row (n3's) is highlighted.
-    /// Requests from different views do not conflict, because a new view replaces the earlier
-    /// pre-prepare.
+    /// Names the request that a replica accepted, and highlights it if it differs from the request
+    /// of the first replica in the same view, looking at correct replicas first. Requests from
+    /// different views do not conflict, because a new view replaces the earlier pre-prepare.
     fn pre_prepare_cell(&self, state: &State, seq: u64) -> Cell {
         let Some(request) = accepted(state, seq) else { return Cell::none() };
         let first_of_view = self.accepted_requests(seq).find(|other| other.view == request.view);

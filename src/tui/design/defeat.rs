@@ -1,9 +1,9 @@
 //! Describes the run in which an attack (a set of faults) defeated the learner's design, as plain
 //! data for the screen.
 //!
-//! The description is a chain from fault to error to failure. Each stage starts from the lab's
-//! explanation of the run. A sentence about the learner's own choices replaces that if there is
-//! one, such as "The faults leave 1 of 2 nodes, and the protocol needs 2."
+//! The description is a chain from fault to error to failure. It starts from the lab's explanation
+//! of the run. Figures measured for the learner's own choices replace the errors, such as "The
+//! faults leave 1 of 2 nodes, and the protocol needs 2."
 
 use itertools::Itertools;
 

@@ -36,7 +36,7 @@ pub(super) struct Substitutes {
     headline: Option<HeadlineFinding>,
     /// The service graph as it is now, if its clients still suffer.
     service_graph: Option<Still>,
-    /// Whether the latest fault is Byzantine, and has led to a safety violation.
+    /// Whether the fault last injected or repaired is Byzantine, and has led to a safety violation.
     is_byzantine_violation: bool,
 }
 

@@ -2,7 +2,8 @@
 //!
 //! Most hints lead through the same round for each fault: inject it, watch its *walkthrough* (its
 //! key events, and a verdict on the outcome), compare the run with a changed copy, and heal it.
-//! The first row that applies decides:
+//! The situations are tried in this order. `Situation::hint` has the exceptions, such as a fault
+//! that the scenario scheduled, which the user is not asked to heal.
 //!
 //! | Situation                                                | Hint                          |
 //! |----------------------------------------------------------|-------------------------------|
@@ -115,7 +116,7 @@ struct Situation<'a> {
     narrator: NarratorState,
     /// The experiment that the latest fault counts as. `None` for a fault of the user's own choice.
     experiment: Option<&'static LabExperiment>,
-    /// Whether the user has opened a comparison for the latest fault.
+    /// Whether the user has opened a comparison while one was suggested for the latest fault.
     has_compared: bool,
 }
 

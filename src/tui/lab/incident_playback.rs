@@ -1,8 +1,8 @@
 //! Plays the *story* of an incident (a real outage), and keeps the session up with it.
 //!
-//! The story is told from samples of the run, one for each minute of the outage. They are stored or
-//! simulated in advance, so the story can jump to any minute at once. The session then follows in
-//! the background, because a fault can be injected only where the session is.
+//! The story is told from samples of the run, at fixed intervals of simulated time. They are stored
+//! or simulated in advance, so the story can jump to any of them at once. The session then follows
+//! in the background, because a fault can be injected only where the session is.
 //!
 //! In a lesson or a talk it is the other way round: the session's clock decides which sample is
 //! shown.

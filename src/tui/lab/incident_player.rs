@@ -1,6 +1,6 @@
 //! The state of the incident view, and the background simulation that it needs.
 //!
-//! An *incident* is a model of a real outage, measured in samples that each represent a minute. The
+//! An *incident* is a model of a real outage, sampled at fixed intervals of simulated time. The
 //! view plays it as a *story*, which stops at each event for a sentence.
 //!
 //! The user can also rerun the day with a *what-if*, a change that the incident's file proposes.

@@ -59,7 +59,7 @@ impl Repairs {
         self.made.push(TimedRepair { repair, at });
     }
 
-    /// Returns the last sample (a minute of the outage) before the latest repair.
+    /// Returns the last sample before the latest repair.
     pub fn sample(&self) -> usize {
         self.made.iter().map(|made| sample_at(made.at)).max().unwrap_or(0)
     }

@@ -106,7 +106,7 @@ fn is_disk_wiped(trace: &Trace<'_>, node: Address) -> bool {
 }
 
 impl RecoveryKind {
-    /// Returns whether the node was only slow or lossy, and never down, paused or partitioned.
+    /// Returns whether the fault ended without a restart, a resumption or a healed partition.
     fn was_reachable(self) -> bool {
         self == RecoveryKind::Repair
     }

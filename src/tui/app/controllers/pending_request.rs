@@ -8,7 +8,7 @@ use crate::tui::lab::explained::{Explained, WhyCursor};
 use crate::tui::lab::questions::Questions;
 
 /// Makes a request that is still waiting the only page of the explanation panel. Returns whether
-/// there is such a request.
+/// there is one whose wait needs explaining.
 pub(super) fn open(lab: &mut Lab) -> bool {
     let open_finding = lab.why.questions.open_question().map(|question| &question.asked);
     let oracle_finding = open_finding.filter(|finding| finding.is_from_oracle());

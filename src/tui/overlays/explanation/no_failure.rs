@@ -72,7 +72,7 @@ pub(super) fn content(run: &Assessment<'_>, chain: Option<&Chain>, is_contained:
 }
 
 /// Returns whether a lane is a stall (a period without progress) that lasted beyond the start of
-/// the latest fault.
+/// the fault that was last injected or repaired.
 fn is_stall_since_fault(run: &Assessment<'_>, lane: &Lane<Failure<'_>>) -> bool {
     let Some(fault) = run.fault() else { return false };
     matches!(lane.subject.kind, FailureKind::Stall(_))

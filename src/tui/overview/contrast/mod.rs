@@ -260,8 +260,8 @@ fn achievement(
         return Some("DETECTED");
     }
 
-    // `Exposed` means that a correct node has proof against a Byzantine node. If no request has
-    // failed, that is the more important news.
+    // `Exposed` means that a correct node has proof against a Byzantine node. It matters less
+    // than the news that no request has failed.
     let has_no_failures = matches!(verdict.outcome, Outcome::Tolerated | Outcome::Delayed);
     if has_no_failures && assessment.state == State::Exposed && verdict.caveat.is_none() {
         return Some("TOLERATED");

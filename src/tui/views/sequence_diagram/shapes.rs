@@ -83,7 +83,7 @@ fn node_lifeline(window: &TraceWindow<'_>, history: &StateHistory, node: Address
     let role = match state {
         LifelineState::Leads | LifelineState::StaleLeader => {
             // The history says only that the node led. Call it "primary" or "leader" after its
-            // current role if it still leads (`is_alone`), and "leader" otherwise.
+            // current role if it still leads, and "leader" otherwise.
             let leader_role = match current_status {
                 Some(status) if status.role.is_leader_or_primary() => status.role,
                 _ => Role::Leader,

@@ -174,8 +174,8 @@ struct Widths {
 }
 
 impl Widths {
-    /// Makes the margins just wide enough for the outer headings. Returns `None` if there are no
-    /// lifelines.
+    /// Starts each margin at half of one lifeline's share of the width, within limits. Returns
+    /// `None` if there are no lifelines.
     fn for_headings(
         lifelines: &[Lifeline],
         near_pitch: u16,
