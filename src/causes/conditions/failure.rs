@@ -12,12 +12,12 @@ use crate::sim::{Address, EventId, FaultId, FaultPrimitive};
 /// What a failure consists of.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FailureKind {
-    /// One event, such as a stale read.
+    /// Anything that is neither of the others, such as a stale read, an update that was never
+    /// delivered, an internal error or a pending request.
     Violation,
     /// Requests that failed, were slow or got an incomplete response.
     Outage,
-    /// A loss of service with no such requests to measure it by, as when an idle cluster cannot
-    /// commit.
+    /// A lack of progress in consensus, or an outage with no such requests to measure it by.
     Stall,
 }
 

@@ -103,7 +103,7 @@ impl RunVariant {
                 ComparisonRun::new(rerun, Vec::new(), Instant::ZERO)
             }
         };
-        // Tell the comparison which run it is compared with.
+        // This replays the primary run if its earliest records have been evicted.
         Some(comparison.beside(session))
     }
 }
@@ -122,8 +122,8 @@ fn offered_changes(session: &Session, scenario: &Scenario, settings: &[String]) 
     changes.extend(standard);
     changes.retain(|change| change.affects(session));
 
-    // Another algorithm starts without the scenario's scheduled toggles, so ignore them when
-    // testing which algorithms can run it.
+    // `apply` refuses to change the protocol of a scenario with a script, so test without the
+    // switches, as `Change::start` does.
     let without_switches = Scenario { switches: Vec::new(), ..session.scenario().clone() };
     changes.extend(Change::algorithms(&without_switches));
     changes

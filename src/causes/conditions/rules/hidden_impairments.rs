@@ -4,7 +4,8 @@
 //! so no follower starts an election.
 //!
 //! Such heartbeats are logged as `UNNOTICED`. If an election or a suspicion follows while the node
-//! is still impaired, the log entry is amended to `NOTICED_LATER`.
+//! is still impaired, the log entry is amended to `NOTICED_LATER`. In Raft and Paxos, a suspicion
+//! alone does not count while there is a leader.
 
 use std::collections::BTreeSet;
 
@@ -78,9 +79,11 @@ impl HiddenImpairments {
         message: &MessageSummary,
     ) -> Option<Fact> {
         let Observation { record, cluster, .. } = *observation;
-        let is_to_node = matches!(record.who, Some(Address::Node(_)));
+        if !matches!(record.who, Some(Address::Node(_))) {
+            return None;
+        }
         let is_gray = cluster.impairment(sender) == Some(Impairment::Gray);
-        if !is_to_node || !is_gray || self.suspected.contains(&sender) {
+        if !is_gray || self.suspected.contains(&sender) {
             return None;
         }
         let is_heartbeat = MessageFacts::of(message, None).purpose == Purpose::Heartbeat;

@@ -149,7 +149,7 @@ fn reuse_chain(lab: &mut Lab, index: usize) {
 
     match lab.remedy_search_mut() {
         Some(search) if search.finding.same(&finding) && search.has_tested_all_fixes() => {
-            search.pause(false)
+            search.pause(false);
         }
         _ => lab.search_for_fix(&finding),
     }
