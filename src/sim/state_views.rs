@@ -36,6 +36,35 @@ pub struct NodeSnapshot {
     pub faults: Vec<FaultId>,
 }
 
+impl NodeSnapshot {
+    /// Returns the role, epoch and log length that the node last reported.
+    pub(crate) const fn status(&self) -> &NodeStatus {
+        &self.glance
+    }
+
+    pub(crate) const fn process_state(&self) -> ProcessState {
+        self.life
+    }
+
+    /// Returns whether the node is neither paused nor crashed.
+    pub(crate) const fn is_running(&self) -> bool {
+        matches!(self.life, ProcessState::Up)
+    }
+
+    pub(crate) const fn is_paused(&self) -> bool {
+        matches!(self.life, ProcessState::Paused)
+    }
+
+    pub(crate) const fn is_crashed(&self) -> bool {
+        matches!(self.life, ProcessState::Down)
+    }
+
+    /// Returns which disk writes survive a crash.
+    pub(crate) const fn durability(&self) -> CrashDurability {
+        self.mood
+    }
+}
+
 /// A message in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Flight {
@@ -92,8 +121,8 @@ impl WorldSnapshot {
     pub(crate) fn leader(&self) -> Option<Address> {
         self.nodes
             .iter()
-            .filter(|node| node.glance.role.leads() && node.life != ProcessState::Down)
-            .max_by_key(|node| node.glance.epoch)
+            .filter(|node| node.status().role.leads() && !node.is_crashed())
+            .max_by_key(|node| node.status().epoch)
             .map(|node| node.address)
     }
 }

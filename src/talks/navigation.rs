@@ -5,10 +5,10 @@
 //!
 //! | Stop | The audience sees |
 //! |---|---|
-//! | `OPENS` | The title slide |
-//! | `stands(0)` | The end of the first step |
-//! | `begins(1)` | The question of the second step |
-//! | `stands(1)` | The end of the second step, with the answer |
+//! | `TITLE` | The title slide |
+//! | `step_end(0)` | The end of the first step |
+//! | `step_start(1)` | The question of the second step |
+//! | `step_end(1)` | The end of the second step, with the answer |
 
 use super::format::{Talk, TalkStep};
 #[doc(hidden)]
@@ -52,6 +52,35 @@ impl TalkPosition {
     }
 }
 
+// Plainer names for the released items above.
+impl TalkPosition {
+    pub(crate) const TITLE: TalkPosition = TalkPosition::OPENS;
+
+    pub(crate) const fn step_start(step_index: usize) -> TalkPosition {
+        TalkPosition::begins(step_index)
+    }
+
+    pub(crate) const fn step_end(step_index: usize) -> TalkPosition {
+        TalkPosition::stands(step_index)
+    }
+
+    pub(crate) const fn step_index(self) -> usize {
+        self.beat
+    }
+
+    pub(crate) const fn is_title(self) -> bool {
+        matches!(self.phase, Phase::Opens)
+    }
+
+    pub(crate) const fn is_step_start(self) -> bool {
+        matches!(self.phase, Phase::Begins)
+    }
+
+    pub(crate) const fn is_step_end(self) -> bool {
+        matches!(self.phase, Phase::Stands)
+    }
+}
+
 impl TalkStep {
     /// Returns the simulated time at which this step of the talk ends.
     pub fn stands(&self) -> Span {
@@ -60,22 +89,27 @@ impl TalkStep {
 }
 
 impl Talk {
+    /// Returns the steps of the talk, in order.
+    pub(crate) fn steps(&self) -> &[TalkStep] {
+        &self.beats
+    }
+
     /// Returns every position at which the talk pauses, in order: the title slide, each question
     /// and the end of each step.
     pub fn stops(&self) -> impl DoubleEndedIterator<Item = TalkPosition> {
-        let title = (!self.beats.is_empty()).then_some(TalkPosition::OPENS);
-        let steps = self.beats.iter().enumerate().flat_map(|(index, step)| {
-            let question = step.asks.is_some().then_some(TalkPosition::begins(index));
-            [question, Some(TalkPosition::stands(index))]
+        let title = (!self.steps().is_empty()).then_some(TalkPosition::TITLE);
+        let steps = self.steps().iter().enumerate().flat_map(|(index, step)| {
+            let question = step.asks.is_some().then_some(TalkPosition::step_start(index));
+            [question, Some(TalkPosition::step_end(index))]
         });
         std::iter::once(title).chain(steps).flatten()
     }
 
     /// Returns the first position of the step with this number, counting from 1.
     pub(crate) fn numbered(&self, number: usize) -> Result<TalkPosition, String> {
-        let found = self.stops().find(|stop| stop.phase != Phase::Opens && stop.beat + 1 == number);
+        let found = self.stops().find(|stop| !stop.is_title() && stop.step_index() + 1 == number);
         found.ok_or_else(|| {
-            format!("the talk has no step {number}; expected 1 to {}", self.beats.len())
+            format!("the talk has no step {number}; expected 1 to {}", self.steps().len())
         })
     }
 
@@ -90,29 +124,41 @@ impl Talk {
     }
 
     /// Returns the virtual time of the run at a position in the talk.
-    pub fn at(&self, stop: TalkPosition) -> Instant {
-        let step = &self.beats[stop.beat];
-        Instant(if stop.phase == Phase::Stands { step.stands().0 } else { step.at.0 })
+    pub(crate) fn time_at(&self, stop: TalkPosition) -> Instant {
+        let step = &self.steps()[stop.step_index()];
+        Instant(if stop.is_step_end() { step.stands().0 } else { step.at.0 })
     }
 
     /// Returns the commands that have been applied to the displayed run when the talk reaches
     /// `stop`. If a step has several commands, they are one microsecond apart, because two user
     /// commands cannot have the same time.
-    pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
-        let run_name = &self.beats[stop.beat].run;
-        let now_us = self.at(stop).0;
+    pub(crate) fn commands_until(&self, stop: TalkPosition) -> Vec<Done> {
+        let run_name = &self.steps()[stop.step_index()].run;
+        let now_us = self.time_at(stop).0;
         let mut commands = Vec::new();
         if let Some(run) = self.run(run_name) {
             commands.extend(run.acts.iter().filter(|(at_us, _)| *at_us <= now_us).cloned());
         }
 
         // Add the commands of the earlier steps of this run, and of this step if it has ended.
-        let played_steps = if stop.phase == Phase::Stands { stop.beat + 1 } else { stop.beat };
-        for step in self.beats[..played_steps].iter().filter(|step| step.run == *run_name) {
+        let played_steps =
+            if stop.is_step_end() { stop.step_index() + 1 } else { stop.step_index() };
+        for step in self.steps()[..played_steps].iter().filter(|step| step.run == *run_name) {
             let times_us = step.at.0 + 1..;
             commands.extend(times_us.zip(step.does.iter().cloned()));
         }
         commands
+    }
+
+    /// Returns the virtual time of the run at a position in the talk.
+    pub fn at(&self, stop: TalkPosition) -> Instant {
+        self.time_at(stop)
+    }
+
+    /// Returns the commands that have been applied to the displayed run when the talk reaches
+    /// `stop`, each with its time.
+    pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
+        self.commands_until(stop)
     }
 
     /// Simulates the displayed run up to a position in the talk. To continue instead of starting
@@ -123,16 +169,18 @@ impl Talk {
             return deck.show(stop).session;
         }
         let mut session = earlier.unwrap_or_else(|| {
-            let run = self.run(&self.beats[stop.beat].run).expect("reading a talk finds its runs");
+            let run = self
+                .run(&self.steps()[stop.step_index()].run)
+                .expect("reading a talk finds its runs");
             Session::new(run.scenario().clone(), run.seed).in_lesson()
         });
 
-        let commands = self.done(stop);
+        let commands = self.commands_until(stop);
         // Apply the commands that the session does not have yet, and run on to the time of the
         // stop.
         let already_applied = session.commands().len();
         let remaining = commands.get(already_applied..).unwrap_or_default();
-        let destination = Start { at_us: self.at(stop).0, ..Start::default() };
+        let destination = Start { at_us: self.time_at(stop).0, ..Start::default() };
         checkpoint::go_on(&mut session, remaining, destination);
         session
     }

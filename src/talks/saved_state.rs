@@ -44,7 +44,7 @@ impl SavedTalk {
     /// Finds the saved position in `talk`. The step is looked up by name, because the talk may have
     /// been edited since the state was saved.
     pub fn stop(&self, talk: &Talk) -> Option<TalkPosition> {
-        let step = talk.beats.iter().position(|step| step.name == self.beat)?;
+        let step = talk.steps().iter().position(|step| step.name == self.beat)?;
         let phase = if self.opens {
             Phase::Opens
         } else if self.stands {

@@ -5,8 +5,7 @@
 //! duration.
 //!
 //! A `Problem` has a path, a message and a description of what was expected. `require` returns one
-//! unless its condition holds, and `Problem::under` prefixes its path with that of the parent
-//! field.
+//! unless its condition holds, and `Problem::under` prefixes its path with the parent field's path.
 
 use std::collections::BTreeSet;
 
@@ -76,13 +75,13 @@ fn check_runs(talk: &Talk) -> Checked {
 }
 
 fn check_steps(talk: &Talk) -> Checked {
-    let count = talk.beats.len();
+    let count = talk.steps().len();
     let message = format!("the number of steps, {count}, is out of range");
     let expected = format!("1 to {STEPS_MAX} steps");
     require((1..=STEPS_MAX).contains(&count), &[Field("beats")], message, expected)?;
 
     let mut names = BTreeSet::new();
-    for (index, step) in talk.beats.iter().enumerate() {
+    for (index, step) in talk.steps().iter().enumerate() {
         let is_unique = names.insert(&step.name);
         let message = format!("two steps are called `{}`", step.name);
         require(
@@ -97,8 +96,8 @@ fn check_steps(talk: &Talk) -> Checked {
 }
 
 fn check_step(talk: &Talk, index: usize) -> Checked {
-    let step = &talk.beats[index];
-    let earlier_steps = &talk.beats[..index];
+    let step = &talk.steps()[index];
+    let earlier_steps = &talk.steps()[..index];
 
     require_text(&step.name, &[Field("name")])?;
     require_text(&step.says, &[Field("says")])?;
@@ -169,7 +168,7 @@ fn check_compared_steps(step: &TalkStep, earlier_steps: &[TalkStep]) -> Checked 
 
 /// Validates the alternative runs that a step shows side by side with its main `run`.
 fn check_variants(talk: &Talk, step_index: usize, run: &Run) -> Checked {
-    let step = &talk.beats[step_index];
+    let step = &talk.steps()[step_index];
     let path = [Field("beside")];
 
     let is_incident = run.scenario.incident().is_some();
@@ -197,12 +196,12 @@ fn check_variant(talk: &Talk, step_index: usize, variant: &Variant) -> Checked {
     require(has_change, &[], "this variant changes nothing", "`with: \"…\"` or `actions: […]`")?;
 
     let varied_talk = talk.with_variant(step_index, variant)?;
-    let varied_step = &varied_talk.beats[step_index];
+    let varied_step = &varied_talk.steps()[step_index];
     require_time_for_commands(varied_step)?;
 
     // Validate the commands of every talk step that shows the variant's run. The variant's settings
     // may have removed a node or feature toggle that one of those commands refers to.
-    let steps = varied_talk.beats.iter().enumerate();
+    let steps = varied_talk.steps().iter().enumerate();
     for (index, step) in steps.filter(|(_, step)| step.run == varied_step.run) {
         let Err(problem) = validate_commands::check_commands(&varied_talk, index) else { continue };
         // If the failing command is the variant's own, report it there. Otherwise the command is

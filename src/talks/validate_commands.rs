@@ -13,10 +13,10 @@ use crate::sim::{FaultId, Span};
 /// Validates the commands (the `does` field) of the talk step at `index`. The earlier steps must be
 /// valid.
 pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
-    let step = &talk.beats[index];
+    let step = &talk.steps()[index];
     let Some(run) = talk.run(&step.run) else { return Ok(()) };
     let scenario = run.scenario();
-    let start = TalkPosition::begins(index);
+    let start = TalkPosition::step_start(index);
     let mut earlier: Vec<RunCommand> =
         talk.done(start).into_iter().map(|(_, command)| command).collect();
 
@@ -49,8 +49,8 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
 
 /// Simulates a step's run until just before the step's command at `position`.
 fn run_to_command(talk: &Talk, step_index: usize, position: usize) -> Session {
-    let mut session = talk.reach(TalkPosition::begins(step_index), None);
-    for command in &talk.beats[step_index].does[..position] {
+    let mut session = talk.reach(TalkPosition::step_start(step_index), None);
+    for command in &talk.steps()[step_index].does[..position] {
         _ = session.apply(command.clone());
     }
     session

@@ -24,9 +24,9 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::lessons::course::format::View;
 use crate::lessons::course::markup::Phrase;
+use crate::talks::Answer;
 use crate::talks::audience_votes::answer_letter;
 use crate::talks::deck::{ChainStage, RenderedSlide};
-use crate::talks::{Answer, Phase};
 use crate::tui::cast::{FAULT_STYLE, motion};
 use crate::tui::course::figure::{self, Figure, FigureReport};
 use crate::tui::screen_context::front::Front;
@@ -58,7 +58,7 @@ const POLL_ROWS: u16 = 3;
 /// Returns the slide that is on the screen, if there is one.
 pub(crate) fn shown<'a>(context: &Context<'a>) -> Option<(&'a Presenter, &'a RenderedSlide)> {
     let Front::Slide(_, presenter) = context.front else { return None };
-    let is_title_slide = presenter.stop.phase == Phase::Opens;
+    let is_title_slide = presenter.stop.is_title();
     if is_title_slide || presenter.mode != TalkMode::Slide {
         return None;
     }
@@ -135,7 +135,8 @@ fn trimmed_width(row: &Spans) -> usize {
 /// Draws the talk's title and the slide's number in the first row.
 fn draw_title(presenter: &Presenter, canvas: &mut Canvas<'_>) {
     let page = canvas.area;
-    let counter = format!("{} of {}", presenter.stop.beat + 1, presenter.talk.beats.len());
+    let counter =
+        format!("{} of {}", presenter.stop.step_index() + 1, presenter.talk.steps().len());
     let counter_x = page.right().saturating_sub(counter.len() as u16);
 
     let mut row = Rect { width: counter_x.saturating_sub(page.x + 2), height: 1, ..page };
@@ -326,7 +327,7 @@ fn draw_off_screen(
 /// Returns the question while it is open, if it points at the picture in place of the sentence.
 fn pointing_question<'a>(presenter: &Presenter, slide: &'a RenderedSlide) -> Option<&'a Phrase> {
     let question = slide.question.as_ref()?;
-    let is_open = presenter.stop.phase == Phase::Begins;
+    let is_open = presenter.stop.is_step_start();
     (is_open && !question.pointers.is_empty()).then_some(question)
 }
 
@@ -360,11 +361,11 @@ fn poll_rows(
     pointer_styles: &[StyleRole],
     width: u16,
 ) -> Vec<Spans> {
-    let step = &presenter.talk.beats[presenter.stop.beat];
+    let step = &presenter.talk.steps()[presenter.stop.step_index()];
     let Some(question) = &slide.question else { return Vec::new() };
     let Some(poll) = &step.asks else { return Vec::new() };
 
-    let is_at_end_of_step = presenter.stop.phase == Phase::Stands;
+    let is_at_end_of_step = presenter.stop.is_step_end();
     let is_revealed = is_at_end_of_step && !is_moving(presenter, slide);
     let answers: Vec<Spans> = poll
         .answers

@@ -1,7 +1,6 @@
 //! The nodes at one moment: how many are running, which lead, and whether a quorum is left.
 //!
-//! A `scene` is a snapshot of the simulated world. In it, a node's `life` is its process state, and
-//! its `glance` is the role and *epoch* (term, view or ballot) that the node reports.
+//! A `scene` is a snapshot of the simulated world. An *epoch* is a term, view or ballot.
 
 use std::cmp::Reverse;
 
@@ -10,7 +9,7 @@ use super::Leadership;
 use crate::lab::Session;
 use crate::lab::session::track_service_calls::Phase;
 use crate::protocols::ProtocolSpec;
-use crate::sim::{Address, NodeSnapshot, NodeStatus, ProcessState, Role, WorldSnapshot};
+use crate::sim::{Address, NodeSnapshot, NodeStatus, Role, WorldSnapshot};
 
 /// The state of the nodes.
 #[derive(Clone, Debug)]
@@ -69,8 +68,8 @@ impl Cluster {
         let newest_update = newest_update(session, scene);
         let desired = scene.nodes.iter().filter(|node| phase(session, node) != Phase::Standby);
         let running = up_nodes(scene).filter(|node| phase(session, node) == Phase::Running);
-        let crashed = scene.nodes.iter().filter(|node| node.life == ProcessState::Down);
-        let informed = up_nodes(scene).filter(|node| Some(node.glance.epoch) == newest_update);
+        let crashed = scene.nodes.iter().filter(|node| node.is_crashed());
+        let informed = up_nodes(scene).filter(|node| Some(node.status().epoch) == newest_update);
         Cluster {
             leadership,
             desired: desired.count(),
@@ -82,8 +81,8 @@ impl Cluster {
                 ProtocolSpec::PhiAccrual(_) | ProtocolSpec::Swim(_)
             ),
             voting: voting(session, scene),
-            leaders: leaders(scene).iter().map(|node| (node.address, node.glance)).collect(),
-            awaits_leader: up_nodes(scene).any(|node| needs_leader(node.glance.role)),
+            leaders: leaders(scene).iter().map(|node| (node.address, *node.status())).collect(),
+            awaits_leader: up_nodes(scene).any(|node| needs_leader(node.status().role)),
             coordinator: coordinator(scene, leadership),
             backlogs: backlogs(scene),
             newest_update,
@@ -108,15 +107,15 @@ impl Cluster {
 
 /// Lists the nodes that have not crashed and consider themselves leader, highest epoch first.
 pub(crate) fn leaders(scene: &WorldSnapshot) -> Vec<&NodeSnapshot> {
-    let leads = |node: &&NodeSnapshot| node.glance.role.leads() && node.life != ProcessState::Down;
+    let leads = |node: &&NodeSnapshot| node.status().role.leads() && !node.is_crashed();
     let mut leaders: Vec<&NodeSnapshot> = scene.nodes.iter().filter(leads).collect();
-    leaders.sort_by_key(|node| Reverse(node.glance.epoch));
+    leaders.sort_by_key(|node| Reverse(node.status().epoch));
     leaders
 }
 
 /// Iterates over the nodes that are neither crashed nor paused.
 fn up_nodes(scene: &WorldSnapshot) -> impl Iterator<Item = &NodeSnapshot> {
-    scene.nodes.iter().filter(|node| node.life == ProcessState::Up)
+    scene.nodes.iter().filter(|node| node.is_running())
 }
 
 /// Returns the phase of a service instance. Any other node counts as running.
@@ -132,7 +131,7 @@ fn coordinator(scene: &WorldSnapshot, leadership: Leadership) -> Option<Address>
     if leadership != Leadership::Fixed {
         return None;
     }
-    let node = scene.nodes.iter().find(|node| node.glance.role == Role::Coordinator)?;
+    let node = scene.nodes.iter().find(|node| node.status().role == Role::Coordinator)?;
     Some(node.address)
 }
 
@@ -150,15 +149,14 @@ fn newest_update(session: &Session, scene: &WorldSnapshot) -> Option<u64> {
     if !is_gossip {
         return None;
     }
-    let alive = scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
-    alive.map(|node| node.glance.epoch).max()
+    let alive = scene.nodes.iter().filter(|node| !node.is_crashed());
+    alive.map(|node| node.status().epoch).max()
 }
 
 fn voting(session: &Session, scene: &WorldSnapshot) -> Option<Voting> {
     let quorum = session.quorum(scene)?;
-    let is_up = |voter: &&Address| {
-        scene.nodes.get(voter.index()).is_some_and(|node| node.life == ProcessState::Up)
-    };
+    let is_up =
+        |voter: &&Address| scene.nodes.get(voter.index()).is_some_and(|node| node.is_running());
     let running = quorum.voters.iter().filter(is_up).count();
     let largest = quorum.needed.max(quorum.to_read).max(quorum.to_elect);
     let tolerated = quorum.voters.len().saturating_sub(largest);

@@ -49,7 +49,7 @@ impl<'a> Assessment<'a> {
             }
         }
 
-        // The lane of two leaders goes last, because it mostly repeats that of a stale leader.
+        // The lane of two leaders goes last, because it mostly repeats the lane of a stale leader.
         lanes.sort_by_key(|lane| {
             lane.subject
                 .finding()

@@ -95,9 +95,9 @@ pub(super) fn list<'a>(
     errors
 }
 
-/// Returns the fault whose immediate effect is listed. That is normally the fault with which the
-/// period begins. If that one is healed or has had no effect yet, it is the newest fault that is
-/// still acting.
+/// Returns the fault whose immediate effect is listed. That is normally the fault that starts the
+/// period. If that one is healed or has had no effect yet, it is the newest fault that is still
+/// acting.
 fn acting_fault<'f>(run: &'f Assessment<'_>, scope: Scope<'f>) -> Option<&'f AssessedFault> {
     let period_fault = scope.fault.filter(|fault| fault.activated.is_some());
     if period_fault.is_some_and(|fault| fault.healed.is_none()) {

@@ -239,7 +239,8 @@ pub(super) fn fails_now(run: &Assessment<'_>, levels: &Levels, requests: &Reques
     if run.faults.is_empty() {
         return true;
     }
-    // If requests failed even before the fault, another failure is no sign of the fault's effect.
+    // If requests failed even before the fault, another failure does not show that the fault had an
+    // effect.
     let failed_before_fault = levels.measured.overall().before.failed();
     failed_before_fault == 0 && run.ago(last_bad.at) <= QUIET
 }

@@ -125,8 +125,8 @@ impl AssessedFault {
         self.status != FaultStatus::Healed && self.effect.keeps_harming()
     }
 
-    /// Returns the most convincing observation by a node: signed evidence, or else the first that
-    /// no other fault could explain, or else the first.
+    /// Returns the most convincing observation by a node. In order of preference: signed evidence,
+    /// the first observation that no other fault could explain, the first of any kind.
     pub(crate) fn noticed_by_node(&self) -> Option<&Noticed> {
         // A node's notice has a `sign`, which is what the node observed. A monitor's alert has
         // none.

@@ -146,7 +146,7 @@ impl Assessment<'_> {
         problems.into_iter().flatten().collect()
     }
 
-    /// Returns the outage with which the run ends, if no request has run into it.
+    /// Returns the outage that lasts until the end of the run, if no request has run into it.
     fn final_outage(&self) -> Option<Unobserved> {
         let is_leaderless =
             self.cluster.has_stable_leader(self.session) && self.cluster.leaders.is_empty();

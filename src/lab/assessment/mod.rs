@@ -99,7 +99,7 @@ pub(crate) struct Period<'a> {
     pub failures: Vec<Failure<'a>>,
 }
 
-/// The start of a [`Period`], and the fault with which it begins.
+/// The start of a [`Period`], and the fault that starts it.
 #[derive(Clone, Copy, Debug)]
 struct Scope<'f> {
     fault: Option<&'f AssessedFault>,
@@ -281,8 +281,8 @@ impl<'a> Assessment<'a> {
         }
     }
 
-    /// Returns the finding whose explanation best answers "why?": the violated guarantee, or else
-    /// the evidence of the current failure, or else that of the current error.
+    /// Returns the finding whose explanation best answers "why?". In order of preference: the
+    /// violated guarantee, the current failure's evidence, the current error's evidence.
     pub(crate) fn main_finding(&self) -> Option<&Finding> {
         if let Some(violation) = self.violation() {
             return Some(violation);

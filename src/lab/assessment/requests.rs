@@ -72,7 +72,8 @@ impl Requests {
             && writes_failed_in_a_row >= FAILED_WRITES_MIN
             && run.ago(after_last_write) >= QUIET;
 
-        // Silence is no recovery: a request of the kind that failed must have succeeded since.
+        // Having no requests does not count as recovery: a request of the kind that failed must
+        // have succeeded since.
         let lacks_success = has_last_write_failed
             || requests.last_bad.is_some_and(|bad| !has_good_request_since(run, bad.record));
         requests.is_failing = lacks_success || has_recent_bad_request(run, scope);

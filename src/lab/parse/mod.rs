@@ -31,7 +31,7 @@ use translate_ron_errors::Wording;
 
 use crate::protocols::mesh::renamed_fields;
 
-/// Maximum file size in bytes, far above that of any hand-written file.
+/// Maximum file size in bytes, far larger than any hand-written file.
 pub const FILE_BYTES_MAX: usize = 1 << 20;
 /// Maximum length of the underlined part of the offending text.
 const MARK_BYTES_MAX: usize = 60;

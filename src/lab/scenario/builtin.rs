@@ -251,7 +251,7 @@ pub const FORMER: &[(&str, &str)] = scenarios![
     "former" / "facebook-2021",
 ];
 
-/// Returns the title with which a built-in scenario was first released, if it was retitled since.
+/// Returns a built-in scenario's original title, if a later release changed it.
 pub(crate) fn former_title(name: &str) -> Option<&'static str> {
     let mut lines = include_str!("../../../assets/scenarios/former/titles.txt").lines();
     lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))

@@ -32,8 +32,8 @@ use crate::oracles::{OracleSet, Severity, State, Verdict};
 use crate::protocols::mesh::config_value_types::Named;
 use crate::sim::Instant;
 
-/// Returns the name by which a file should refer to a property: that of its guarantee if
-/// `is_guarantee` is set, and otherwise that of its violation. Returns the id instead if another
+/// Returns the name by which a file should refer to a property: the guarantee's name if
+/// `is_guarantee` is set, and otherwise the violation's name. Returns the id instead if another
 /// property shares that name.
 pub(crate) fn file_name(id: &'static str, is_guarantee: bool) -> &'static str {
     let kind = if is_guarantee { NameKind::Guarantee } else { NameKind::Violation };

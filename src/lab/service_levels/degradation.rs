@@ -42,7 +42,7 @@ const CHANCE_MAX: f64 = 1e-4;
 /// Slow means above the baseline's p99 latency, so the normal rate of slow requests is 1%.
 const USUAL_SLOW_RATE: f64 = 0.01;
 
-/// The statistics from before the first fault with which a stream is compared.
+/// The statistics from before the first fault. A stream is compared with them.
 #[derive(Clone, Copy)]
 pub(super) struct Baseline {
     /// The statistics of the stream itself.
@@ -146,7 +146,8 @@ impl Baseline {
     }
 }
 
-/// Returns whether a request failed or was partial, although none of those in `baseline` did so.
+/// Returns whether a request failed or was partial, although no request in `baseline` had that
+/// symptom.
 fn has_unseen_symptom(request: &Request, baseline: &Stats) -> bool {
     (request.is_failure() && baseline.failed() == 0)
         || (request.state == State::Partial && baseline.partial == 0)

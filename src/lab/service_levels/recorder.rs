@@ -95,7 +95,8 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// Creates a recorder, or returns `None` if the scenario is no service graph and has no SLO.
+    /// Creates a recorder, or returns `None` if the scenario has neither a service graph nor an
+    /// SLO.
     pub(crate) fn new(scenario: &Scenario) -> Option<Recorder> {
         let graph = scenario.service_graph().map(Arc::new);
         if graph.is_none() && scenario.slo.is_empty() {
@@ -114,7 +115,7 @@ impl Recorder {
     }
 
     /// Runs a freshly created `trial` to the end of `scenario`, and returns its service levels, or
-    /// `None` if the scenario is no service graph and has no SLO.
+    /// `None` if the scenario has neither a service graph nor an SLO.
     pub(crate) fn measure(scenario: &Scenario, trial: &mut Trial) -> Option<ServiceLevels> {
         let mut recorder = Recorder::new(scenario);
         let end = Instant(scenario.until.0);

@@ -67,7 +67,7 @@ pub(super) struct StreamRecovery {
     /// For each period in which a fault was active, the start time of the last degraded (failed,
     /// partial or slow) request, if any.
     pub degraded_until: Vec<Option<Instant>>,
-    /// Whether its last requests all failed, even if that is no change from before the faults.
+    /// Whether its last requests all failed, even if they also failed before the faults.
     pub is_down: bool,
 }
 

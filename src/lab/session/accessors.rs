@@ -26,8 +26,8 @@ use crate::sim::collections::SmallMap;
 use crate::sim::names::Name;
 use crate::sim::state_views::RunningTimer;
 use crate::sim::{
-    Address, EventId, EventKind, FaultId, Inspection, Instant, ProcessState, ProtocolEvent,
-    Reaction, Record, Utilisation, WorldSnapshot,
+    Address, EventId, EventKind, FaultId, Inspection, Instant, ProtocolEvent, Reaction, Record,
+    Utilisation, WorldSnapshot,
 };
 
 impl Session {
@@ -58,7 +58,7 @@ impl Session {
         scene
             .nodes
             .iter()
-            .filter(|node| node.life == ProcessState::Up)
+            .filter(|node| node.is_running())
             .filter_map(|node| Some((node.address, self.work_timer(node.address)?)))
             .min_by_key(|(_, timer)| timer.due)
     }
@@ -320,8 +320,8 @@ impl Session {
         (targets.record < self.next_record()).then_some(&targets.nodes)
     }
 
-    /// Returns the id of the trace record with which the fault began to make the run differ from
-    /// the same run without it. Until the runs differ, the fault is latent.
+    /// Returns the id of the first trace record at which the fault made the run differ from the
+    /// same run without it. Until the runs differ, the fault is latent.
     pub fn activation_of(&self, fault: FaultId) -> Option<EventId> {
         self.current.frontier.activations.first.get(&fault).copied()
     }

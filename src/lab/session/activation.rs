@@ -30,7 +30,7 @@ const CONTROLS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Activations {
-    /// The record with which each active fault began to change the run.
+    /// For each active fault, the first record at which it changed the run.
     pub first: OrdMap<FaultId, EventId>,
     /// The latent faults, by the records that applied them.
     latent: OrdMap<EventId, FaultId>,

@@ -105,7 +105,8 @@ impl FaultHistory {
 
     /// Returns whether the fault can be what `observer` noticed at `now`, when it blamed `blamed`.
     fn explains(&self, observer: Address, blamed: Option<Address>, now: Instant) -> bool {
-        // A latent fault cannot be noticed, and a faulty node is no witness to its own fault.
+        // A latent fault cannot be noticed, and a faulty node's report of its own fault does not
+        // count.
         if self.activated.is_none() || self.has_target(observer) {
             return false;
         }
@@ -236,8 +237,8 @@ impl FaultLog {
         blamed: Option<Address>,
         sign: Option<Sign>,
     ) {
-        // A faulty node is no witness: an isolated node suspects everyone, and a Byzantine node may
-        // report anything.
+        // Ignore what a faulty node reports: an isolated node suspects everyone, and a Byzantine
+        // node may report anything.
         if self.faults.values().any(|fault| fault.healed.is_none() && fault.has_target(observer)) {
             return;
         }

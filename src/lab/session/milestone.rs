@@ -148,7 +148,7 @@ pub(crate) struct MilestoneDedup {
     /// The latest epoch that had a leader.
     leader_epoch: u64,
     /// The time of the latest report about each node, keyed by (property name, node). The property
-    /// name is that of the violated property, or `SUSPICION`.
+    /// name is the violated property's name, or `SUSPICION`.
     last_reports: OrdMap<(&'static str, Address), Instant>,
 }
 

@@ -415,7 +415,7 @@ impl RequestLog {
         if total == 0 {
             return None;
         }
-        // Find the request with which the running total reached its present value.
+        // Find the request that brought the running total to its present value.
         let index = partition_point(&self.finished, |request| count(request.totals) < total);
         self.finished.get(index)
     }

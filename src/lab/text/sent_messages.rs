@@ -174,7 +174,8 @@ impl Session {
     }
 }
 
-/// Adds the key to the label of a client's request, and the commit index to that of a heartbeat.
+/// Adds the key to the label of a client's request, and the commit index to the label of a
+/// heartbeat.
 fn with_key_or_commit_index(
     mut label: ArrowLabel,
     message: &MessageSummary,

@@ -95,8 +95,8 @@ impl ValueNames {
         self.known_writes().find(|&(request, _)| request == write).map(|(_, value)| value)
     }
 
-    /// Returns whether the write of `one` began after that of `other`. Returns false unless both
-    /// values have a number, such as the 7 of `w7`.
+    /// Returns whether the write of `one` began after the write of `other`. Returns false unless
+    /// both values have a number, such as the 7 of `w7`.
     pub fn looks_newer(&self, one: u64, other: u64) -> bool {
         match (self.numbers.get(&one), self.numbers.get(&other)) {
             (Some(one_number), Some(other_number)) => one_number > other_number,

@@ -104,7 +104,8 @@ impl<'a> Excerpt<'a> {
         };
         self.chosen.insert(record.id);
 
-        // The origin of an arrival is its send, and that of an expired timer is what started it.
+        // The origin of an arrival is its send, and the origin of an expired timer is the record
+        // that started the timer.
         if let Some(origin) = self.cause(handler) {
             if is_arrival(handler) {
                 self.add_arrival(handler, origin, with_context);
@@ -151,8 +152,8 @@ impl<'a> Excerpt<'a> {
     /// if n1 becomes leader on n3's vote, this also adds the vote that it had from n2.
     ///
     /// It takes each sender's latest message on the same *topic*, which is the request or election
-    /// that the message belongs to. `kind` is the name of the messages, and defaults to that of the
-    /// message that prompted the decision.
+    /// that the message belongs to. `kind` is the name of the messages, and defaults to the name of
+    /// the message that prompted the decision.
     pub fn add_counted(&mut self, id: EventId, kind: Option<&str>) {
         let session = self.session;
         let Some(prompt) = topics::trigger(session, id) else { return };

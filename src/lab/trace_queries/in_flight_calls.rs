@@ -22,7 +22,7 @@ const SHARE_WINDOW: u64 = 200;
 const EXCESS_SHARE_PERCENT: u64 = 150;
 /// Workers are stuck once they have been blocked for this long.
 const STUCK_AFTER: Span = Span::secs(1);
-/// A queue of at most this length is no sign of overload.
+/// A queue of at most this length does not indicate overload.
 const SHORT_QUEUE_MAX: u32 = 4;
 
 /// Identifies a call by the caller's address and the id that the caller gave it.

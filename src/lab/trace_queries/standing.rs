@@ -1,7 +1,6 @@
 //! The role that a node believes it has, and its *epoch*: its term, view or ballot.
 //!
-//! A `scene` is a snapshot of the simulated world, in which a node's `glance` is the status that it
-//! reports. `Role::is_alone` holds for a role that only one node should have: leader or primary.
+//! A `scene` is a snapshot of the simulated world.
 
 use crate::lab::Session;
 use crate::sim::{Address, NodeStatus, ProcessState, Role, Terminology, WorldSnapshot};
@@ -25,25 +24,25 @@ impl NodeRole {
             return None;
         }
         let node = scene.nodes.get(address.index())?;
-        let NodeStatus { role, epoch, .. } = node.glance;
+        let NodeStatus { role, epoch, .. } = *node.status();
 
         let has_protocol_name = terms.roles.iter().any(|(named, _)| *named == role);
         let is_plain_peer = matches!(role, Role::Member | Role::Listener) && !has_protocol_name;
-        let has_epoch = node.life != ProcessState::Down && !terms.epoch.is_empty();
+        let has_epoch = !node.is_crashed() && !terms.epoch.is_empty();
         Some(NodeRole {
-            process_state: node.life,
+            process_state: node.process_state(),
             role,
             role_name: if is_plain_peer { "" } else { terms.role(role) },
             epoch: has_epoch.then_some((terms.epoch, epoch)),
-            is_stale: role.is_alone() && has_leader_after(scene, epoch),
+            is_stale: role.is_leader_or_primary() && has_leader_after(scene, epoch),
         })
     }
 }
 
 /// Returns whether any node considers itself leader in an epoch later than `epoch`.
 fn has_leader_after(scene: &WorldSnapshot, epoch: u64) -> bool {
-    let mut statuses = scene.nodes.iter().map(|node| node.glance);
-    statuses.any(|status| status.role.is_alone() && status.epoch > epoch)
+    let mut statuses = scene.nodes.iter().map(|node| *node.status());
+    statuses.any(|status| status.role.is_leader_or_primary() && status.epoch > epoch)
 }
 
 impl Session {

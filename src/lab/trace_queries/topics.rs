@@ -1,7 +1,7 @@
 //! Finds the *topic* of a record: the request, election or other activity that it is part of.
 //!
-//! A record that names no topic itself has that of its cause. For example, a follower's ack belongs
-//! to the client request that made the leader replicate an entry.
+//! A record that names no topic itself inherits the topic of its cause. For example, a follower's
+//! ack belongs to the client request that made the leader replicate an entry.
 
 use super::navigation;
 use crate::lab::session::Session;
@@ -15,7 +15,8 @@ const CAUSES_MAX: usize = 40;
 /// The most records from an event back to the message or timer that a node was handling.
 const STEP_MAX: usize = 5;
 
-/// Returns the topic of the record `id`, or else that of its nearest cause that names one.
+/// Returns the topic of the record `id`. If the record names none, uses its nearest cause that
+/// does.
 pub(crate) fn of(session: &Session, id: EventId) -> Topic {
     ancestry(session, id).find_map(|record| named_by(session, record)).unwrap_or(Topic::Background)
 }

@@ -1,6 +1,6 @@
 //! Compares the number of faulty nodes with a protocol's *bound*, the number that it tolerates.
 //!
-//! For example, two crashes exceed the bound of three Raft nodes, but not that of five.
+//! For example, two crashes exceed the bound of three Raft nodes, but not the bound of five nodes.
 
 use std::collections::BTreeSet;
 

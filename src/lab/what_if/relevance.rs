@@ -16,7 +16,7 @@ use crate::lab::session::scenario_variant::quorums_intersect;
 use crate::lab::{Change, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::sim::kernel::faults::disk_writes::PATIENCE;
-use crate::sim::{Address, CorruptionSite, CrashDurability, ProcessState};
+use crate::sim::{Address, CorruptionSite, CrashDurability};
 use crate::workloads::Probe;
 
 /// A monitor whose checks are frequent enough to notice that some requests fail.
@@ -253,7 +253,7 @@ fn endangers_lease(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
 
 fn has_too_many_down(run: &Assessment<'_>) -> bool {
     let nodes = run.session.scene().nodes;
-    let down = nodes.iter().filter(|node| node.life == ProcessState::Down).count();
+    let down = nodes.iter().filter(|node| node.is_crashed()).count();
     down > Faulty::Down.tolerated(run.session.scenario())
 }
 

@@ -133,7 +133,8 @@ fn try_manually(run: &mut Session, command: &Sentence) -> bool {
 
 /// Crashes and restarts a node or, if it is already down, heals the faults that crashed it.
 fn try_restart(run: &mut Session, node: Address) -> bool {
-    let Some(state) = run.scene().nodes.get(node.index()).map(|snapshot| snapshot.life) else {
+    let Some(state) = run.scene().nodes.get(node.index()).map(|snapshot| snapshot.process_state())
+    else {
         return false;
     };
     if state != ProcessState::Down {

@@ -7,7 +7,7 @@
 //! [`Predicate::holds`] is the entry point. It takes a [`PredicateContext`], which says which run
 //! to search and from which record on. In a trace record, `what` is the event and `who` is the node
 //! or client at which it occurred. For the present state of the nodes, `Session::scene` gives each
-//! node's process state (`life`) and its protocol role and epoch (`glance`).
+//! node's process state, role and epoch.
 
 mod describe;
 pub mod predicate;
@@ -179,10 +179,11 @@ impl<'a> PredicateContext<'a> {
     /// Returns whether a node is the leader. If several claim to be, the highest epoch wins.
     fn is_leader(&self, address: Address) -> bool {
         let nodes = self.session.scene().nodes;
-        let leaders = nodes
-            .iter()
-            .filter(|node| node.life != ProcessState::Down && node.glance.role == Role::Leader);
-        leaders.max_by_key(|node| node.glance.epoch).is_some_and(|leader| leader.address == address)
+        let leaders =
+            nodes.iter().filter(|node| !node.is_crashed() && node.status().role == Role::Leader);
+        leaders
+            .max_by_key(|node| node.status().epoch)
+            .is_some_and(|leader| leader.address == address)
     }
 
     fn match_from_record(&self, record: &Record) -> Match {
@@ -546,7 +547,7 @@ fn match_process_state(
     let nodes = context.session.scene().nodes;
     let address = nodes
         .iter()
-        .filter(|node| node.life == state)
+        .filter(|node| node.process_state() == state)
         .map(|node| node.address)
         .find(|address| context.matches_node(selector, Some(*address)))?;
 

@@ -80,7 +80,8 @@ pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
         }
     }
 
-    // No run has the target. That is no error for a text, which only the drawing contains.
+    // No run has the target. This is not an error if the target is a text, because only the drawing
+    // contains texts.
     if problem.is_none() && !is_text(&claim.target) {
         return Some(unknown_target(&claim.target, picture));
     }

@@ -335,7 +335,7 @@ pub(crate) enum Choice {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Action {
     pub text: String,
-    /// Settings, with which the run starts again from the step's `setup`.
+    /// Settings to change. The run then starts again from the step's `setup`.
     #[serde(default)]
     pub with: String,
     #[serde(default)]

@@ -204,7 +204,7 @@ impl Recorder {
                 let id = format!("{}.{}", actor.id, line.id);
                 let Some(previous) = self.track_line(&id, line) else { continue };
 
-                // A value that is greyed out, or that of a crashed node, gets no row.
+                // A value gets no row if it is greyed out or its node has crashed.
                 let is_inactive = matches!(line.cell, Cell::Text(Tone::Muted, _))
                     || actor.state == ProcessState::Down;
                 if view == View::Sequence && !is_inactive && previous.text() != line.text() {

@@ -104,7 +104,7 @@ impl Cursor {
         }];
 
         // A rule with a caption gets a segment of its own, which marks its effect. If the effect is
-        // not visible, its caption joins that of the action.
+        // not visible, its caption joins the action's caption.
         for rule in action.rules {
             let caption = self.caption(&rule);
             let mut last_frame = action.frames[action.frames.len() - 1].clone();

@@ -331,7 +331,7 @@ impl Cursor {
             if self.session.position() == position_before {
                 return None;
             }
-            // What the nodes send as they start is no part of the first line.
+            // What the nodes send as they start is not part of the first line.
             if self.actions_played == 0 {
                 self.hide_past();
                 self.capture();

@@ -130,7 +130,8 @@ impl Turn {
         let moves_path = path(self.place, &beat.moves_path(choice));
         let played = self.after.play(lesson, step, moves, &moves_path);
         self.frames = played.frames;
-        // A problem in the setup may have caused that of a move, so it comes first.
+        // A problem in the setup may have caused a move's problem, so the setup's problem comes
+        // first.
         self.problem = restart_problem.or(self.setup_problem.clone()).or(played.problem);
 
         let is_right = match beat {

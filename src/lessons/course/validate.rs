@@ -166,7 +166,7 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
     }
 }
 
-/// Checks that each of the names in a field of the lesson is that of a built-in file.
+/// Checks that each name in a field of the lesson refers to a built-in file.
 fn check_built_in(
     field: &'static str,
     names: &[String],

@@ -30,7 +30,7 @@ impl Lesson {
     }
 
     /// Returns the lesson's steps, in order.
-    pub(in crate::lessons) fn steps(&self) -> &[LessonStep] {
+    pub(crate) fn steps(&self) -> &[LessonStep] {
         &self.beats
     }
 

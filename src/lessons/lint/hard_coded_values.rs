@@ -19,7 +19,7 @@ use crate::lessons::format::extract_text::{address, texts, words};
 use crate::lessons::format::{Choice, Lesson, LessonStep};
 use crate::lessons::tutor::Tutor;
 use crate::lessons::tutor::diagrams_and_metrics::MetricValue;
-use crate::sim::{Address, ProcessState};
+use crate::sim::Address;
 
 const NUMBER_WORDS: [&str; 21] = [
     "zero",
@@ -99,15 +99,15 @@ impl Facts {
         self.members.extend((1..=snapshot.monitors).map(Address::Monitor));
 
         for node in &snapshot.nodes {
-            let status = &node.glance;
+            let status = node.status();
             self.members.insert(node.address);
             self.epochs.insert(status.epoch);
             if status.role.leads() {
                 self.leaders.insert(node.address);
             }
-            if node.life == ProcessState::Down {
+            if node.is_crashed() {
                 self.crashed.insert(node.address);
-            } else if node.life == ProcessState::Paused {
+            } else if node.is_paused() {
                 self.paused.insert(node.address);
             }
         }

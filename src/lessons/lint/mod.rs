@@ -102,8 +102,8 @@ fn count_words(text: &str) -> usize {
     text.split_whitespace().count()
 }
 
-/// Lists the combinations of choices with which to test a lesson. Each task solution is paired with
-/// the correct answers and with each wrong answer. One more combination skips every question.
+/// Lists the combinations of choices to test in a lesson. Each task solution is paired with the
+/// correct answers and with each wrong answer. One more combination skips every question.
 pub fn every_way(lesson: &Lesson) -> Vec<Choices> {
     let most_solutions = lesson.steps().iter().map(solution_count).max().unwrap_or(0).max(1);
     let most_wrong_answers = lesson.steps().iter().map(wrong_answer_count).max().unwrap_or(0);

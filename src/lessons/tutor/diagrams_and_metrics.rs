@@ -13,7 +13,7 @@ use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
 use crate::lessons::format::side_runs::ToleranceCell;
 use crate::oracles::Signal;
-use crate::sim::{EventId, Instant, ProcessState, Span};
+use crate::sim::{EventId, Instant, Span};
 
 /// The label and value of a lesson metric, such as the number of elections, in one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,7 +61,7 @@ fn read_metric(
         Measure::Rejected => ("request(s) rejected", count(requests.rejected)),
         Measure::Running => {
             let nodes = session.scene().nodes;
-            let running = nodes.iter().filter(|node| node.life != ProcessState::Down);
+            let running = nodes.iter().filter(|node| !node.is_crashed());
             ("node(s) running", MetricValue::Count(running.count() as u64))
         }
         Measure::Queue(who) => return read_queue_metric(session, &context, who),

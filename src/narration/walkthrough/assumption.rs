@@ -35,7 +35,7 @@ pub(crate) enum Assumption {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Assumed {
     pub that: Assumption,
-    /// The switch with which the protocol does not need it.
+    /// The switch that frees the protocol from this assumption.
     #[serde(default)]
     pub unless: Option<String>,
 }

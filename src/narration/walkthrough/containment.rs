@@ -25,7 +25,7 @@ pub(crate) enum Mechanism {
     Quorum {
         without: Vec<Address>,
     },
-    /// A read's quorum overlaps that of the write.
+    /// A read's quorum overlaps the write's quorum.
     Overlap,
     MatchingVotes {
         needed: usize,

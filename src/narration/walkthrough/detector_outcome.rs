@@ -14,7 +14,8 @@ use crate::oracles::progress::{
 use crate::oracles::{Finding, Kind, Subject};
 use crate::protocols::ProtocolSpec;
 
-/// Returns `None` if the protocol is no failure detector, or its suspicions show nothing notable.
+/// Returns `None` if the protocol is not a failure detector, or its suspicions show nothing
+/// notable.
 pub(super) fn detector_outcome<'a>(
     run: &Assessment<'_>,
     fault: &AssessedFault,

@@ -14,7 +14,7 @@ use crate::sim::{Address, DecisionKind, EventId, Instant, Span};
 
 #[derive(Clone, Debug)]
 pub(crate) struct KeyEvent {
-    /// The record with which the fact has become true.
+    /// The record at which the fact became true.
     pub evidence: Evidence,
     /// When it is shown, which is never before that record.
     pub at: Instant,

@@ -126,7 +126,7 @@ impl Walkthrough {
         walkthrough
     }
 
-    /// Returns the violation with which the events end, if they end with one.
+    /// Returns the last event's violation, if that event is a violation.
     pub fn last_violation(&self) -> Option<&Finding> {
         match &self.events.last()?.fact {
             Fact::Violates(finding) => Some(finding),

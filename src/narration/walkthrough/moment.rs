@@ -84,8 +84,8 @@ impl Moment {
         Moment::of(decision.clone())
     }
 
-    /// If n2 suspects n1 and an election follows, describes the suspicion. The time is that of the
-    /// election, so that the diagram already shows the new leader.
+    /// If n2 suspects n1 and an election follows, describes the suspicion. It uses the election's
+    /// time, so that the diagram already shows the new leader.
     fn of_election(election: &KeyEvent, previous: Option<&KeyEvent>) -> Moment {
         match previous {
             Some(suspicion @ KeyEvent { fact: Fact::Suspects { .. }, .. }) => {

@@ -138,7 +138,7 @@ impl<'a> Trace<'a> {
         (self.session.facts().proposal)(message.detail).is_some()
     }
 
-    /// Returns whether an address is that of a node which has never been Byzantine.
+    /// Returns whether an address belongs to a node that has never been Byzantine.
     pub fn is_correct(&self, node: Address) -> bool {
         node.is_node() && self.session.panel().truth().was_never_byzantine(node)
     }

@@ -236,8 +236,8 @@ fn holding(checks: &[oracles::Verdict], property: &str) -> Option<&'static str> 
         .map(|check| check.property)
 }
 
-/// Returns the write that a wiped disk has lost, or else the first violation of the protocol's
-/// guarantee since a fault, or else the first violation of any property.
+/// Returns the violation to report. In order of preference: a write that a wiped disk has lost, the
+/// first violation of the protocol's guarantee since a fault, the first violation of any property.
 pub(super) fn main_violation<'a>(
     session: &'a Session,
     experiments: &ProtocolExperiments,

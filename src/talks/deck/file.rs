@@ -126,7 +126,7 @@ pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {
             continue;
         }
 
-        let shown = deck.show(TalkPosition::stands(index));
+        let shown = deck.show(TalkPosition::step_end(index));
         step.says = shown.caption.plain();
         if let Some(poll) = &mut step.asks
             && let Some(question) = shown.question

@@ -17,7 +17,7 @@ use super::{Deck, IdleLine, RenderedSlide, Slide, SlideAnswer};
 use crate::lessons::course::markup::{self, Phrase};
 use crate::lessons::course::picture::{Picture, Scene};
 use crate::lessons::course::{doubtful, untrue};
-use crate::talks::{Phase, TalkPosition};
+use crate::talks::TalkPosition;
 
 /// Maximum number of words in a caption. An audience reads less than a learner does in a lesson.
 const WORDS_MAX: usize = 25;
@@ -54,16 +54,16 @@ impl fmt::Display for RehearsalProblem {
 }
 
 impl Deck {
-    /// Lists what is wrong at a `stop`: the pause at a slide's open question (`Phase::Begins`), or
-    /// at its end. `screen` is the text that the audience sees above the poll.
+    /// Lists what is wrong at a `stop`: the pause at a slide's open question, or at its end.
+    /// `screen` is the text that the audience sees above the poll.
     pub fn lint(
         &self,
         stop: TalkPosition,
         shown: &RenderedSlide,
         screen: &str,
     ) -> Vec<RehearsalProblem> {
-        let slide = &self.slides[stop.beat];
-        if stop.phase == Phase::Begins {
+        let slide = &self.slides[stop.step_index()];
+        if stop.is_step_start() {
             return check_question(slide, shown, screen);
         }
         let mut problems = check_result(slide, shown);

@@ -4,8 +4,8 @@
 //! the lesson player, with one slide for each `Beat` (page) of the lesson. A script has one slide
 //! for each `Segment` (action) of its run.
 //!
-//! The talk pauses at a *stop*. Every slide has one after its run has played (`Phase::Stands`). A
-//! slide with a question has another before the run plays (`Phase::Begins`).
+//! The talk pauses at a *stop*. Every slide has one after its run has played. A slide with a
+//! question has another before the run plays.
 
 mod file;
 mod from_lesson;
@@ -23,7 +23,7 @@ pub(crate) use self::from_script::of_script;
 pub(crate) use self::idle_lines::IdleLine;
 pub(crate) use self::lint::RehearsalProblem;
 pub(super) use self::serialised::is_serialised;
-use super::{Phase, Talk, TalkPosition};
+use super::{Talk, TalkPosition};
 use crate::lab::Session;
 use crate::lessons::LessonProgress;
 use crate::lessons::course::format::{Member, View};
@@ -146,7 +146,7 @@ impl Deck {
         let Source::Lesson(player) = &mut self.source else { return true };
         let mut ahead = player.clone();
         ahead.meter = meter.clone();
-        ahead.solved_turn(self.slides[stop.beat].index);
+        ahead.solved_turn(self.slides[stop.step_index()].index);
         if meter.has_stopped() {
             return false;
         }
@@ -160,7 +160,7 @@ impl Deck {
     /// Returns what the audience sees at a stop. Plays the deck up to it, unless that is already
     /// done.
     pub fn show(&mut self, stop: TalkPosition) -> RenderedSlide {
-        let slide = &self.slides[stop.beat];
+        let slide = &self.slides[stop.step_index()];
         match &mut self.source {
             Source::Lesson(player) => show_lesson_slide(player, &self.slides, stop),
             Source::Script(run, segments) => {
@@ -188,7 +188,7 @@ impl Deck {
         if !self.is_authored {
             return String::new();
         }
-        let shown = self.show(TalkPosition::begins(index));
+        let shown = self.show(TalkPosition::step_start(index));
         let picture = shown.picture();
         let context = &self.slides[index].context;
         if !context.is_empty() {
@@ -239,16 +239,17 @@ impl<'a> Backdrop<'a> {
 
 /// Renders a stop of a deck that the lesson player plays.
 fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
-    let slide = &slides[stop.beat];
+    let slide = &slides[stop.step_index()];
     let shown = play_beat(player, slides, stop);
-    let is_asking = stop.phase == Phase::Begins;
+    let is_asking = stop.is_step_start();
     if !is_asking {
         return shown;
     }
 
-    match Backdrop::choose(slides, stop.beat, &shown) {
+    match Backdrop::choose(slides, stop.step_index(), &shown) {
         Backdrop::PreviousSlide => {
-            let previous = show_lesson_slide(player, slides, TalkPosition::stands(stop.beat - 1));
+            let previous =
+                show_lesson_slide(player, slides, TalkPosition::step_end(stop.step_index() - 1));
             RenderedSlide {
                 new_run: None,
                 question: shown.question,
@@ -270,18 +271,19 @@ fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) 
 
 /// Plays a slide's beat, and combines the pictures with the slide's own texts.
 fn play_beat(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
-    let slide = &slides[stop.beat];
+    let slide = &slides[stop.step_index()];
     let lesson = Arc::clone(&player.lesson);
     // A turn is a played beat. Its `subject` is the picture that the beat's question is about.
     let turn = player.solved_turn(slide.index);
     let question_picture = &turn.subject;
-    let is_asking = stop.phase == Phase::Begins;
+    let is_asking = stop.is_step_start();
     let session = turn.session(is_asking).clone();
 
-    let is_new_run =
-        slides[..stop.beat].last().is_some_and(|previous| changes_run(&lesson, previous, slide));
+    let is_new_run = slides[..stop.step_index()]
+        .last()
+        .is_some_and(|previous| changes_run(&lesson, previous, slide));
     let stays_for_question = slides
-        .get(stop.beat + 1)
+        .get(stop.step_index() + 1)
         .is_some_and(|next| next.question.is_some() && !changes_run(&lesson, slide, next));
     RenderedSlide {
         stage: slide.stage,

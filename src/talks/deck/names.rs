@@ -55,7 +55,7 @@ impl Deck {
             if self.slides[index].answers.is_empty() {
                 continue;
             }
-            let shown = self.show(TalkPosition::stands(index));
+            let shown = self.show(TalkPosition::step_end(index));
             let picture = shown.picture();
             let slide = &self.slides[index];
             for answer in &slide.answers {

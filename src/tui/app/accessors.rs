@@ -36,6 +36,11 @@ impl State {
         self.show.as_deref_mut()
     }
 
+    /// Closes the open talk, and returns its presenter.
+    pub(crate) const fn take_presenter(&mut self) -> Option<Box<Presenter>> {
+        self.show.take()
+    }
+
     pub(crate) const fn is_presenting(&self) -> bool {
         self.show.is_some()
     }

@@ -322,7 +322,7 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     };
 
     // The events pane repeats the run's status, so that can be left out instead of being cut.
-    let mut lines = wrapped(&theme.tell(text), width);
+    let mut lines = wrapped(&theme.substitute_names(text), width);
     if lines.len() > usize::from(rows) && state.toast.is_none() {
         return;
     }
@@ -401,7 +401,7 @@ pub fn aloud(state: &State) -> String {
             lab.status_line().text.clone()
         }
     };
-    state.theme.tell(text).into_owned()
+    state.theme.substitute_names(text).into_owned()
 }
 
 /// Lists the keys of the screen in front, each with what it does.

@@ -100,7 +100,7 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         return controllers::common_keys::perform(state, command);
     }
     // In a talk, a command of the lab first replaces the slide with its run, and then acts on that.
-    controllers::navigate_talk::take_over_run(state, command);
+    controllers::talk_experiments::take_over_run(state, command);
     let is_handled = offer_to_front(state, command);
     if !is_handled {
         run_or_refuse(state, command);
@@ -164,7 +164,7 @@ fn refusal_message(state: &State, command: Command, reason: &str, is_second_heal
     // This run has no fix to try, but another run of the same slide often shows the defence. Say
     // how to open that run.
     if command == Action::Remedy.into()
-        && let Some(offer) = controllers::navigate_talk::offer_of_next_run(state)
+        && let Some(offer) = controllers::talk_experiments::offer_of_next_run(state)
     {
         return format!("{reason} {offer}");
     }

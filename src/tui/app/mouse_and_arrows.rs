@@ -1,4 +1,5 @@
-//! Handles the mouse, based on the layout of the last frame. `arrow_keys` does the same for keys.
+//! Handles the mouse, based on the layout of the last frame.
+//! Despite this module's name, the arrow keys are handled in `arrow_keys`.
 //!
 //! Drawing a frame records its *hits*: the rectangle and pane of each item that can be selected,
 //! such as a node or an event. A click selects the topmost hit under the pointer.
@@ -74,7 +75,7 @@ enum ClickTarget {
 
 fn click_target(state: &State, at: Position) -> ClickTarget {
     // `Drawn::rows` gives each clickable area a number. It is either the index of a list's row, or
-    // a much larger number that `Keymap::key_of` turns into a key.
+    // a much larger number that `Keymap::key_with_click_id` turns into a key.
     let clicked = state.drawn.rows.iter().filter(|(area, _)| area.contains(at));
     let numbers: Vec<usize> = clicked.map(|(_, number)| *number).collect();
 

@@ -1,6 +1,5 @@
 //! Draws the open prompt: a question, a text field or a list.
 //!
-//! `Ask::Hands` asks a talk's speaker for the audience's vote counts (a show of hands).
 //! `Prompt::Other` is the menu of comparisons, and `Prompt::Leave` asks before unsaved work is
 //! lost.
 
@@ -68,7 +67,7 @@ fn question(state: &State, ask: Ask) -> Cow<'static, str> {
         Ask::Time if let Some(player) = player => {
             format!("Go to which time? From {}.", player.incident.describe_period()).into()
         }
-        Ask::Hands if let Some(presenter) = state.presenter() => {
+        Ask::VOTE_COUNTS if let Some(presenter) = state.presenter() => {
             audience_votes::prompt(presenter.answer_count()).into()
         }
         _ => ask.question().into(),
@@ -98,7 +97,7 @@ fn draw_typed_text(
     // see how others voted.
     let visible = input.value().chars().skip(scroll);
     let text: String = match ask {
-        Ask::Hands => visible.map(|c| if c == ' ' { c } else { '•' }).collect(),
+        Ask::VOTE_COUNTS => visible.map(|c| if c == ' ' { c } else { '•' }).collect(),
         _ => visible.collect(),
     };
     put(buf, line, 0, &text, theme.ink(StyleRole::Text));

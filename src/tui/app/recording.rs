@@ -185,7 +185,7 @@ impl Camera {
         // For each stop, record the motion that leads to it, and then hold its final picture.
         // `OPENS` is the title slide, to which no motion leads.
         for stop in talk.stops().filter(|stop| (from..=to).contains(stop)) {
-            if !is_still && stop != TalkPosition::OPENS {
+            if !is_still && stop != TalkPosition::TITLE {
                 navigate_talk::perform(state, TalkAction::Next);
             }
             while navigate_talk::is_playing_to_stop(state) && state.is_busy() {
@@ -213,13 +213,15 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
 /// question.
 fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
     // `Opens` is the title, `Begins` the start of a step, and `Stands` its end.
-    let step = &talk.beats[stop.beat];
+    let step = &talk.steps()[stop.step_index()];
     match stop.phase {
         Phase::Opens => reading_us(&talk.goal),
+        // The question at the start of a step.
         Phase::Begins => {
             let text = step.asks.as_ref().map_or(&step.says, |poll| &poll.question);
             2 * reading_us(text)
         }
+        // The end of a step.
         Phase::Stands => reading_us(&step.says),
     }
 }
@@ -232,7 +234,7 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
 
     let has_slides = state.presenter().is_some_and(Presenter::has_slides);
     if has_slides {
-        if let Some(first_question) = talk.stops().find(|stop| stop.phase == Phase::Begins) {
+        if let Some(first_question) = talk.stops().find(|stop| stop.is_step_start()) {
             navigate_talk::jump_to(&mut state, first_question);
         } else {
             size = WHOLE_RUN_HANDOUT_SIZE;

@@ -8,8 +8,8 @@
 //! `rehearse` is the entry point. It calls `give` for the first pass, checks the talk, and calls
 //! `try_things` at each pause of the second pass.
 //!
-//! A talk consists of steps (`beats`). A *stop* is a position at which it pauses: the title, the
-//! start of a step (`Phase::Begins`), or its end (`Phase::Stands`).
+//! A talk consists of steps. A *stop* is a position at which it pauses: the title, the start of a
+//! step, or its end.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
 use crate::talks::audience_votes::Votes;
 use crate::talks::deck::RehearsalProblem;
-use crate::talks::{Phase, Talk, TalkPosition, TalkStep};
+use crate::talks::{Talk, TalkPosition, TalkStep};
 use crate::tui::course::figure::FigureReport;
 use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
@@ -119,9 +119,9 @@ fn headline_matches(headline: &str, expected: &str) -> bool {
 /// status headline differs from the one that the talk expects.
 fn check_variant_headlines(talk: &Talk) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
-    for (index, step) in talk.beats.iter().enumerate() {
+    for (index, step) in talk.steps().iter().enumerate() {
         let plays = false;
-        let runs = VariantRuns::default().at(talk, TalkPosition::stands(index), plays);
+        let runs = VariantRuns::default().at(talk, TalkPosition::step_end(index), plays);
         for (variant, (name, session)) in step.beside.iter().zip(runs) {
             let headline = verdict(&Lab::new(session, String::new()));
             let expected = &variant.shows;
@@ -220,10 +220,11 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     RehearsedScreen { stop, verdict, card, screen }
 }
 
-/// Returns the headline of the slide, or else that of the run.
+/// Returns the slide's headline, or the run's headline if there is no slide.
 fn shown_headline(state: &State, stop: TalkPosition) -> String {
     let presenter = state.presenter();
-    let expected = presenter.map_or("", |presenter| &presenter.talk.beats[stop.beat].shows);
+    let expected =
+        presenter.map_or("", |presenter| &presenter.talk.steps()[stop.step_index()].shows);
     if let Some(slide) = presenter.and_then(|presenter| presenter.slide.as_ref()) {
         return slide.headline.clone();
     }
@@ -255,7 +256,7 @@ pub fn try_things(state: &mut State, salt: u64) {
 
     // The random keys may have opened the vote prompt or entered audience votes, and votes persist
     // for the rest of the talk. Close the prompt and restore the earlier votes.
-    if controllers::navigate_talk::is_vote_prompt_open(state) {
+    if controllers::talk_votes::is_vote_prompt_open(state) {
         state.clear_overlay();
     }
     // Choosing a theme, ending the talk and starting another are meant to last, so undo them too.
@@ -350,7 +351,7 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem
     // notes.
     if deck.is_authored {
         problems.extend(layout_warnings(&report, &text).into_iter().map(RehearsalProblem::Warning));
-        if stop.phase == Phase::Stands && presenter.talk.beats[stop.beat].notes.trim().is_empty() {
+        if stop.is_step_end() && presenter.talk.steps()[stop.step_index()].notes.trim().is_empty() {
             problems.push(RehearsalProblem::Error("no speaker notes".to_owned()));
         }
     }
@@ -382,7 +383,7 @@ fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<RehearsalProblem>
     let mut problems = Vec::new();
     let headline = &shown.verdict;
     let expected = &step.shows;
-    let has_expectation = shown.stop.phase == Phase::Stands && !expected.is_empty();
+    let has_expectation = shown.stop.is_step_end() && !expected.is_empty();
     if has_expectation && !headline_matches(headline, expected) {
         let message = format!("the headline is {headline}; the talk expects {expected}");
         problems.push(RehearsalProblem::Error(message));
@@ -401,7 +402,7 @@ fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
         rows.into_iter().map(|spans| spans.into_iter().map(|(_, text)| text).collect()).collect();
 
     let mut warnings = Vec::new();
-    if shown.stop.phase == Phase::Stands {
+    if shown.stop.is_step_end() {
         for number in numbers_not_on_screen(&step.says, shown, &lines) {
             warnings.push(format!("the text mentions {number}, which is not on the screen"));
         }
@@ -450,7 +451,7 @@ fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
     for stop in talk.stops() {
         controllers::navigate_talk::jump_to(state, stop);
         for problem in check_slide(state, stop).unwrap_or_default() {
-            problems.push(problem.at(&talk.beats[stop.beat].name));
+            problems.push(problem.at(&talk.steps()[stop.step_index()].name));
         }
     }
     problems
@@ -460,13 +461,13 @@ fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
 fn check_older_talk(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for screen in screens {
-        let step = &talk.beats[screen.stop.beat];
+        let step = &talk.steps()[screen.stop.step_index()];
         for problem in check_step(step, screen) {
             problems.push(problem.at(&step.name));
         }
     }
     problems.extend(check_variant_headlines(talk));
-    for step in talk.beats.iter().filter(|step| step.notes.trim().is_empty()) {
+    for step in talk.steps().iter().filter(|step| step.notes.trim().is_empty()) {
         problems.push(RehearsalProblem::Error("no speaker notes".to_owned()).at(&step.name));
     }
     problems
@@ -498,9 +499,10 @@ pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Re
         if expected != Some(&screen) {
             let text =
                 format!("the screen differs after random key presses; it shows {}", screen.verdict);
-            problems.push(RehearsalProblem::Warning(text).at(&talk.beats[stop.beat].name));
+            problems
+                .push(RehearsalProblem::Warning(text).at(&talk.steps()[stop.step_index()].name));
         }
-        try_things(state, mix(salt ^ stop.beat as u64));
+        try_things(state, mix(salt ^ stop.step_index() as u64));
     });
     (screens, problems)
 }

@@ -387,8 +387,8 @@ fn partition_wall(scene: &Scene, members: Vec<usize>) -> Fence {
     Fence { kind: FenceKind::Wall, members, labels, gates: Vec::new() }
 }
 
-/// Returns the side of a partition that an actor is drawn on. A client with a seat is on that of the
-/// nearest node, although no partition separates it from the others.
+/// Returns the side of a partition that an actor is drawn on. A client with a seat is on the same
+/// side as the nearest node, although no partition separates it from the others.
 fn partition_side(scene: &Scene, actor: &Actor) -> Option<usize> {
     if actor.side.is_some() {
         return actor.side;

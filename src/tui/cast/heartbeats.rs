@@ -8,8 +8,8 @@
 //! suspected                ▲
 //! ```
 //!
-//! On the last row, `▲` marks the start of a correct suspicion and `✗` that of a false one. In a
-//! `Timeline`, `over` is the length of the time axis, and `top` is the silence at the top of the
+//! On the last row, `▲` marks the start of a correct suspicion and `✗` the start of a false one. In
+//! a `Timeline`, `over` is the length of the time axis, and `top` is the silence at the top of the
 //! plot. Bars are measured in eighths of a row, the steps of the block characters.
 
 use ratatui::layout::Rect;

@@ -189,8 +189,8 @@ fn find_word(canvas: &Canvas<'_>, area: Rect, text: &str) -> Option<Rect> {
     None
 }
 
-/// Returns the colour of a pointer: that of the fault, error or failure that it names, or else one
-/// of two that alternate.
+/// Returns the colour of a pointer. One that names a fault, error or failure takes its colour.
+/// Other pointers alternate between two colours.
 fn pointer_style(index: usize, claims: &[Claim]) -> StyleRole {
     let alternating = if index.is_multiple_of(2) { StyleRole::Accent } else { StyleRole::Title };
     claims.iter().find_map(stage_style_of).unwrap_or(alternating)

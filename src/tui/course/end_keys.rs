@@ -15,7 +15,7 @@ use crate::tui::screen_context::{Context, builtin_content};
 /// Where the learner can go from the last page.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Destination {
-    /// More questions, with which the learner can still pass a failed lesson.
+    /// More questions, which let the learner still pass a failed lesson.
     Retry,
     /// The exercise of this name, in which the learner injects faults.
     Task(&'static str),

@@ -1,7 +1,8 @@
 //! The last page of a lesson: the score, what it taught, and what to do next.
 //!
 //! The page is a list of labelled paragraphs, which `paragraphs` puts in order. A learner who
-//! misses the pass mark is offered a *retry*: more questions, with which they can still pass.
+//! misses the pass mark is offered a *retry*: more questions, which give them another chance to
+//! pass.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

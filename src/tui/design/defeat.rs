@@ -166,15 +166,13 @@ fn zones(session: &Session) -> Vec<Zone> {
 
     let mut zones: Vec<Zone> = Vec::new();
     for (node, place) in scene.nodes.iter().zip(scene.places.iter()) {
-        let state = match node.life {
-            ProcessState::Up => terminology.role(node.glance.role).to_string(),
+        let state = match node.process_state() {
+            ProcessState::Up => terminology.role(node.status().role).to_string(),
             ProcessState::Paused => "PAUSED".to_owned(),
             ProcessState::Down => "CRASHED".to_owned(),
         };
-        let node_label = NodeLabel {
-            text: format!("{} {state}", node.address),
-            is_up: node.life == ProcessState::Up,
-        };
+        let node_label =
+            NodeLabel { text: format!("{} {state}", node.address), is_up: node.is_running() };
 
         let label = if has_zones { format!("zone {}  ", place.zone) } else { String::new() };
         match zones.iter_mut().find(|zone| zone.label == label) {

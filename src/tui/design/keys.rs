@@ -30,14 +30,14 @@ impl Designer {
             Command::Glossary => return Some(vec![Request::Glossary(self.glossary_text(context))]),
             Command::PAGE_UP => self.scroll_by(-PAGE_ROWS, context),
             Command::PAGE_DOWN => self.scroll_by(PAGE_ROWS, context),
+            // Every other command depends on whether a brief is open, or the list of briefs.
             _ if self.is_open => return self.perform_in_brief(command, context),
             _ => return self.perform_in_list(command),
         }
         Some(Vec::new())
     }
 
-    /// Returns the text whose terms the glossary should explain: that of the option under the
-    /// cursor.
+    /// Returns the text of the option under the cursor, whose terms the glossary should explain.
     fn glossary_text(&self, context: &Context<'_>) -> String {
         match self.open_challenge() {
             Some(challenge) if challenge.shows_form(context) => {

@@ -4,7 +4,7 @@
 //! A choice is *open* until the learner has answered.
 //!
 //! A *probe* is an experiment that the learner may run before answering. The text passes through
-//! `Theme::tell`, which replaces node IDs such as `n7` with names such as `db`.
+//! `Theme::substitute_names`, which replaces node IDs such as `n7` with names such as `db`.
 
 use super::{markdown, run_timelines};
 use crate::lessons::page_content::{Block, OptionState, Reply, WHY, sureness};
@@ -158,12 +158,12 @@ impl Style<'_> {
         text_style: StyleRole,
     ) -> Vec<Spans> {
         let mut spans = vec![(label_style, format!("{label} "))];
-        spans.extend(markdown::inline(&self.theme.tell(text), text_style));
+        spans.extend(markdown::inline(&self.theme.substitute_names(text), text_style));
         reflow(&spans, 2, self.width)
     }
 
     fn markdown(self, text: &str, style: StyleRole) -> Vec<Spans> {
-        markdown::rows(&self.theme.tell(text), style, self.width)
+        markdown::rows(&self.theme.substitute_names(text), style, self.width)
     }
 
     fn lay_out_open_choices(self, group: &[Block]) -> Option<Choices> {
@@ -190,7 +190,7 @@ impl Style<'_> {
 
     /// Makes a choice from its text, without the Markdown.
     fn choice(self, number: usize, text: &str, look: Look) -> Choice {
-        let styled = markdown::inline(&self.theme.tell(text), StyleRole::Text);
+        let styled = markdown::inline(&self.theme.substitute_names(text), StyleRole::Text);
         Choice { number, text: spans::plain(&styled), look }
     }
 }

@@ -41,7 +41,7 @@ pub fn draw(page: &Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (text_area, key_area) = split_bottom(below_header, keys.len() as u16);
 
     let mut canvas = Canvas { buf, theme, area };
-    let step_of_total = StepCount { reached: page.beat, total: page.of };
+    let step_of_total = StepCount { reached: page.step_number(), total: page.of };
     page::draw_header(&page.title, step_of_total, area, &mut canvas);
     draw_rows(&keys, key_area, &mut canvas);
     draw_rows(&text, text_area, &mut canvas);

@@ -60,7 +60,7 @@ pub(in crate::tui) fn draw(
 
     let area = page::area(screen);
     let mut canvas = Canvas { buf, theme: context.theme, area };
-    let steps = StepCount { reached: lesson.page.beat, total: lesson.page.of };
+    let steps = StepCount { reached: lesson.page.step_number(), total: lesson.page.of };
     page::draw_header(&lesson.page.title, steps, area, &mut canvas);
     let (_, below_header) = split_top(area, 1);
     let body = draw_keys(context, lab, lesson, below_header, canvas.buf, drawn);
@@ -84,7 +84,7 @@ pub(in crate::tui) fn draw_step(
     drawn: &mut Drawn,
 ) -> Fit {
     let page_area = canvas.area;
-    let toast = context.toast.map(|toast| context.theme.tell(toast));
+    let toast = context.toast.map(|toast| context.theme.substitute_names(toast));
     let notice = page::notice_rows(toast.as_deref(), page_area.width);
     let is_last_page = !lesson.ending.is_empty();
     if is_last_page {

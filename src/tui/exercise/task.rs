@@ -33,7 +33,7 @@ use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 use crate::tui::{cast, overview, page};
 
-/// The width of the labels in the left margin. It matches that of the overview above them.
+/// The width of the labels in the left margin. It matches the margin of the overview above them.
 const GUTTER: usize = 8;
 /// The height from which blank rows set the text apart.
 const SPACED_FROM: u16 = 32;
@@ -177,7 +177,7 @@ fn text_rows(context: &Context<'_>, lesson: &LessonController, width: u16) -> Ve
         }
     }
 
-    let notice = context.toast.map(|toast| theme.tell(toast));
+    let notice = context.toast.map(|toast| theme.substitute_names(toast));
     rows.extend(page::notice_rows(notice.as_deref(), width));
     rows
 }
@@ -189,7 +189,7 @@ fn labelled(
     (text_style, text): (StyleRole, &str),
     width: u16,
 ) -> Vec<Spans> {
-    let spans = markdown::inline(&theme.tell(text), text_style);
+    let spans = markdown::inline(&theme.substitute_names(text), text_style);
     let mut rows = reflow(&spans, 0, width.saturating_sub(GUTTER as u16));
     for (index, row) in rows.iter_mut().enumerate() {
         let margin = if index == 0 { label } else { "" };
@@ -242,7 +242,7 @@ pub(super) fn key_hints(
     let may_inject = lesson.locked().is_none();
     if may_inject && lab.scene.nodes.len() > 1 {
         let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
-        let label = context.theme.tell(format!("target{target}")).into_owned();
+        let label = context.theme.substitute_names(format!("target{target}")).into_owned();
         needed.push((context.hints().hint(&LEFT_RIGHT), label));
     }
 

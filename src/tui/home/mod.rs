@@ -1,6 +1,7 @@
 //! The home screen: six entries beside a running cluster, and the lists that they open.
 //!
-//! All pages share one list of `entries`. The page that is shown is that of the selected entry.
+//! All pages share one list of `entries`. The screen shows the page that contains the selected
+//! entry.
 //!
 //! `front` draws the top page with its running cluster (`showcase`), `course` draws the list of
 //! lessons, and `list` draws every other list. `places` offers the entries to the search.

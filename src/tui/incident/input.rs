@@ -1,8 +1,8 @@
 //! Handles user actions, such as seeking or opening a page, in the incident view.
 //!
 //! The view plays a real outage as a story, one sentence at a time. It also has pages of text, and
-//! a menu of *what-ifs*, which are changes with which to rerun the outage. An action goes to the
-//! first of these that takes it: the story, the menu, the pages, and the playback controls.
+//! a menu of *what-ifs*, each of which reruns the outage with a change. An action goes to the first
+//! of these that takes it: the story, the menu, the pages, and the playback controls.
 //!
 //! The view reuses the lab's actions. `Open` is Enter, `Run` plays or pauses, and `Class` is a
 //! digit key, which normally injects a fault. In the menu, `Run` and `Class` tick an entry.

@@ -71,7 +71,7 @@ pub(super) struct View<'a> {
     pub hides_status: bool,
 }
 
-/// The real incident, with which the run on screen is compared.
+/// The real incident, for comparison with the run on screen.
 pub(super) struct Baseline {
     /// Describes how the run on screen differs.
     change: String,

@@ -352,7 +352,7 @@ impl<'a> SystemDiagram<'a> {
 
     /// Returns what an element is for, if that fits, with a blank on each side if those do too.
     fn purpose(&self, text: &str, width: u16) -> String {
-        let text = self.theme.tell(text);
+        let text = self.theme.substitute_names(text);
         if !self.shows_purposes || text.is_empty() {
             return String::new();
         }
@@ -421,8 +421,8 @@ impl<'a> SystemDiagram<'a> {
     }
 
     fn draw_broken_line(&self, status: &[Case], area: Rect, buf: &mut Buffer) {
-        // Use the colour of the link's status if that reports a problem, and otherwise that of a
-        // failure.
+        // Use the colour of the link's status if that reports a problem, and otherwise the failure
+        // colour.
         let style = match self.run.case(status) {
             Some(case) if case.tone > Tone::Good => tone_style(case.tone),
             _ => StyleRole::Failure,

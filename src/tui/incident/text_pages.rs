@@ -1,9 +1,8 @@
 //! The incident view's text pages: the explanation of one event (a `Step`), the menu of what-ifs,
 //! another author's account of the incident, its sources and its key figures.
 //!
-//! A *what-if* is a change with which the user can rerun the outage. The *baseline* is the
-//! unchanged run. `rows` lays out the open page, and each `add_*` function appends a page or a
-//! section to a `PageBuilder`.
+//! A *what-if* reruns the outage with a change. The *baseline* is the unchanged run. `rows` lays
+//! out the open page, and each `add_*` function appends a page or a section to a `PageBuilder`.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;

@@ -29,6 +29,14 @@ impl Lab {
         self.cue
     }
 
+    pub(crate) const fn talk_bounds_mut(&mut self) -> Option<&mut PlaybackBounds> {
+        self.cue.as_mut()
+    }
+
+    pub(crate) const fn set_talk_bounds(&mut self, bounds: Option<PlaybackBounds>) {
+        self.cue = bounds;
+    }
+
     pub(crate) const fn is_in_talk(&self) -> bool {
         self.cue.is_some()
     }

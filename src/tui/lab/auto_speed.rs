@@ -9,7 +9,7 @@ use super::Lab;
 pub use crate::compat::types::tui_lab_auto_speed::*;
 use crate::lab::{Kind, Milestone, MilestoneEvent};
 use crate::oracles::Severity;
-use crate::sim::{Instant, ProcessState, Role, Span, WorldSnapshot};
+use crate::sim::{Instant, Role, Span, WorldSnapshot};
 use crate::tui::widgets::event_glyphs;
 
 /// The recommended playback speed.
@@ -82,9 +82,9 @@ fn slow_reason(milestone: &Milestone, now: Instant) -> Option<&'static str> {
 /// Returns whether any node is a candidate. That does not count if no message is in flight and no
 /// disk write is pending: the vote was split, and the candidates are only waiting for a timeout.
 fn is_electing(scene: &WorldSnapshot) -> bool {
-    let running_nodes = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
+    let running_nodes = || scene.nodes.iter().filter(|node| node.is_running());
     let has_candidate = running_nodes()
-        .any(|node| matches!(node.glance.role, Role::Candidate | Role::PreCandidate));
+        .any(|node| matches!(node.status().role, Role::Candidate | Role::PreCandidate));
     if !has_candidate {
         return false;
     }

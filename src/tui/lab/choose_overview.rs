@@ -319,7 +319,7 @@ pub(crate) fn with_figure<T>(
 
 /// The runs in a lesson's figure, and from whose point of view it shows them.
 struct FigureRuns<'a> {
-    /// The name of each panel, beginning with that of the main run.
+    /// The name of each panel, beginning with the main run's panel.
     names: Vec<String>,
     /// The runs beside the main run.
     others: Vec<RunSnapshot<'a>>,

@@ -81,7 +81,7 @@ impl LessonController {
             LessonStep::Explain(_) => tutor.step_index().checked_sub(1)?,
             _ => tutor.step_index(),
         };
-        match &tutor.lesson().beats[task_index] {
+        match &tutor.lesson().steps()[task_index] {
             LessonStep::Do(task) => Some((task_index, task)),
             _ => None,
         }
@@ -90,7 +90,7 @@ impl LessonController {
     /// Returns the text of the step that explains the current task, if one does.
     pub(crate) fn task_explanation(&self) -> Option<&str> {
         let (index, _) = self.course_task()?;
-        match self.tutor().lesson().beats.get(index + 1)? {
+        match self.tutor().lesson().steps().get(index + 1)? {
             LessonStep::Explain(explain) => Some(&explain.text),
             _ => None,
         }
@@ -99,7 +99,7 @@ impl LessonController {
     /// Returns the premise of the next task, which is its text without the last paragraph.
     pub(super) fn next_premise(&self) -> Option<&str> {
         let (index, _) = self.course_task()?;
-        let LessonStep::Do(next) = self.tutor().lesson().beats.get(index + 1)? else {
+        let LessonStep::Do(next) = self.tutor().lesson().steps().get(index + 1)? else {
             return None;
         };
         next.task.rsplit_once("\n\n").map(|(premise, _)| premise)

@@ -107,8 +107,8 @@ impl Substitutes {
             return Evidence::of_entry(&recap.entries[recap.start()]);
         }
 
-        // An event without messages is a wait, such as that of a blocked transaction. Show the
-        // cluster's state instead.
+        // An event without messages is a wait, as when a transaction is blocked. Show the cluster's
+        // state instead.
         let is_event = is_first_effect || matches!(line.exhibit, Exhibit::Event(..));
         if diagram.is_none() && is_event && line.stage != Stage::Fault {
             return Evidence::Stage(&headline.cluster);

@@ -17,7 +17,7 @@ use crate::faults::classes::partition::SPLIT;
 use crate::faults::{self, Class, FaultSpec, Target, TargetKind, Variant};
 use crate::lab::{Fault, FaultStatus, RUN_MAX, RunCommand};
 use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
-use crate::sim::{Address, Domain, EventKind, NodeSnapshot, ProcessState, Span};
+use crate::sim::{Address, Domain, EventKind, NodeSnapshot, Span};
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -103,12 +103,12 @@ impl Lab {
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {
-        self.scene.nodes.get(node.index()).is_some_and(|state| state.life == ProcessState::Down)
+        self.scene.nodes.get(node.index()).is_some_and(|state| state.is_crashed())
     }
 
     /// Iterates over the nodes that are not down, which includes paused ones.
     fn live_nodes(&self) -> impl Iterator<Item = &NodeSnapshot> {
-        self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down)
+        self.scene.nodes.iter().filter(|node| !node.is_crashed())
     }
 
     /// Deselects a node that an injected fault has just crashed, so that the next fault has a
@@ -178,7 +178,8 @@ impl Lab {
     fn expects_leader(&self) -> bool {
         let down_count = self.scene.nodes.len() - self.live_nodes().count();
         let is_tolerated = down_count <= usize::from(self.session.scenario().bound().down);
-        is_tolerated && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.glance.role))
+        is_tolerated
+            && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.status().role))
     }
 
     /// Returns the nodes that clients have recently sent requests to.
@@ -291,7 +292,7 @@ impl Lab {
     fn injection_notice(&self, fault: &FaultSpec) -> Option<String> {
         if let Some(Target::Node(target)) = fault.target()
             && let Some(node) = self.scene.nodes.iter().find(|node| node.address == *target)
-            && node.life == ProcessState::Down
+            && node.is_crashed()
         {
             return Some(format!(
                 "{target} has crashed, so the fault is latent until it restarts."
@@ -402,8 +403,7 @@ mod tests {
             lab.refresh();
             assert_ne!(lab.target_node(), aimed, "{name}");
             crash(&mut lab);
-            let down =
-                lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
+            let down = lab.scene.nodes.iter().filter(|node| node.is_crashed()).count();
             assert_eq!(down, 2, "{name}");
             lab.aim = aimed.map_or(Selection::Nothing, Selection::Member);
             let notice = lab.inject(&crash_stop::HALTING).expect("the lab says why not");
@@ -455,7 +455,7 @@ mod tests {
             leaders.extend(lab.leader());
             lab.inject(action::variants('7').next().expect("a default variant"));
             lab.refresh();
-            let down = lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down);
+            let down = lab.scene.nodes.iter().filter(|node| node.is_crashed());
             assert_eq!(down.count(), 2, "seed {seed}");
         }
         assert!(leaders.contains(&Address::Node(3)), "n3 is alone in its zone");
@@ -541,7 +541,7 @@ mod tests {
         for (protocol, session) in default_labs() {
             let lab = pressed(&session, &correlated::ZONE).expect("it has zones");
             let nodes = &lab.scene.nodes;
-            let down = nodes.iter().filter(|node| node.life == ProcessState::Down).count();
+            let down = nodes.iter().filter(|node| node.is_crashed()).count();
             // Two-phase commit tolerates no crash, so it only has to keep some nodes.
             let tolerated = usize::from(session.scenario().bound().down);
             let most = if tolerated == 0 { nodes.len() / 2 } else { tolerated };

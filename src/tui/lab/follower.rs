@@ -175,7 +175,7 @@ impl Lab {
         if has_new_sentence {
             self.pacing.follower.focus.headline = None;
         }
-        if self.pacing.narrator.stage() == Some(Progress::Verdict) {
+        if self.pacing.narrator.progress() == Some(Progress::Verdict) {
             // A verdict covers the shot's sentence, so do not count its reading time yet.
             self.pacing.follower.sentence_us = 0;
         }

@@ -29,12 +29,12 @@ impl Lab {
         if first_sentence.is_empty() {
             return true;
         }
-        match self.pacing.narrator.stage() {
+        match self.pacing.narrator.progress() {
             // The narrator is about to show the first event after a fault. That event would replace
             // a new headline before it could be read.
-            Some(Progress::Events(0)) if !self.pace.is_fixed() => false,
+            Some(Progress::StepsShown(0)) if !self.pace.is_fixed() => false,
             // The narrator is showing events, and gives their sentences time to be read itself.
-            Some(Progress::Events(1..)) => follower.headline_us >= STATUS_US,
+            Some(Progress::StepsShown(1..)) => follower.headline_us >= STATUS_US,
             _ => follower.headline_us >= READING_US && !self.is_result_near(),
         }
     }

@@ -89,7 +89,7 @@ impl NarratorState {
     fn of(lab: &Lab) -> NarratorState {
         let narrator = &lab.pacing.narrator;
         let is_playing = (narrator.is_searching() && lab.running)
-            || matches!(narrator.stage(), Some(Progress::Events(_)));
+            || matches!(narrator.progress(), Some(Progress::StepsShown(_)));
         match (narrator.repaired(), is_playing) {
             (None, true) => NarratorState::PlayingFault,
             (None, false) => NarratorState::AfterFault,

@@ -10,7 +10,7 @@ use crate::english;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
 use crate::lab::{Fault, Kind, Origin, RunCommand, Seek};
-use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
+use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
 
@@ -230,7 +230,7 @@ impl Lab {
         for crash in self.crashes_of(node) {
             trial.apply(RunCommand::Heal(crash));
         }
-        trial.scene().nodes[node.index()].life == ProcessState::Down
+        trial.scene().nodes[node.index()].is_crashed()
     }
 
     /// Says how to restart a node that is kept down by more than its own crash.

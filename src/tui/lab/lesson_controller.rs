@@ -447,7 +447,7 @@ impl Lab {
         let notice = exercise.tutor.take_notice();
         let name = exercise.name.clone();
         let step_number = exercise.tutor.step_index() + 1;
-        let step_count = exercise.tutor.lesson().beats.len();
+        let step_count = exercise.tutor.lesson().steps().len();
 
         if is_hint_in_attempt {
             self.refresh();

@@ -7,8 +7,8 @@
 //! ahead to find the events, and `play_walkthrough` paces the clock. The stages are:
 //!
 //! ```text
-//! with events:     Events(0) -> ... -> Events(n) -> Verdict -> Past
-//! without events:  Waiting -> Past
+//! with events:     StepsShown(0) -> ... -> StepsShown(n) -> Verdict -> Finished
+//! without events:  Waiting -> Finished
 //! ```
 //!
 //! The stage depends on the simulated clock, so a rewound or replayed run shows the same
@@ -75,8 +75,8 @@ impl Narrator {
         self.narration.as_ref().map(|narration| &narration.walkthrough)
     }
 
-    pub fn stage(&self) -> Option<Progress> {
-        self.narration.as_ref().map(|narration| narration.stage)
+    pub fn progress(&self) -> Option<Progress> {
+        self.narration.as_ref().map(|narration| narration.progress)
     }
 
     pub fn has_verdict(&self) -> bool {
@@ -90,21 +90,21 @@ impl Narrator {
     }
 
     fn begin(&mut self, walkthrough: Walkthrough, now: Instant) {
-        self.narration = Some(Narration { walkthrough, stage: Progress::Waiting });
+        self.narration = Some(Narration { walkthrough, progress: Progress::Waiting });
         self.search = None;
         self.jump_to(now);
     }
 
     /// Shows what is due at once, because the user has moved through time.
     pub fn jump_to(&mut self, now: Instant) {
-        let Some(Narration { walkthrough, stage }) = &mut self.narration else { return };
+        let Some(Narration { walkthrough, progress }) = &mut self.narration else { return };
         let past_events = walkthrough.events.partition_point(|event| event.at <= now);
-        *stage = if now > walkthrough.verdict_at {
-            Progress::Past
+        *progress = if now > walkthrough.verdict_at {
+            Progress::Finished
         } else if walkthrough.events.is_empty() {
             Progress::Waiting
         } else {
-            Progress::Events(past_events)
+            Progress::StepsShown(past_events)
         };
         self.shown_us = 0;
     }
@@ -121,8 +121,9 @@ impl Narrator {
 
     /// Goes to the verdict, even if some events have not had their time.
     pub fn conclude(&mut self) {
-        if let Some(Narration { walkthrough, stage }) = &mut self.narration {
-            *stage = if walkthrough.events.is_empty() { Progress::Past } else { Progress::Verdict };
+        if let Some(Narration { walkthrough, progress }) = &mut self.narration {
+            *progress =
+                if walkthrough.events.is_empty() { Progress::Finished } else { Progress::Verdict };
         }
     }
 
@@ -130,27 +131,27 @@ impl Narrator {
     pub fn advance(&mut self, now: Instant, real_us: u64) -> bool {
         self.shown_us += real_us;
         let Some(narration) = &mut self.narration else { return false };
-        let Some(stage) = next_stage(narration, now, self.shown_us) else { return false };
-        narration.stage = stage;
+        let Some(progress) = next_progress(narration, now, self.shown_us) else { return false };
+        narration.progress = progress;
         self.shown_us = 0;
-        stage != Progress::Past
+        progress != Progress::Finished
     }
 }
 
 /// Returns the stage that is due once the current one has been shown for `shown_us`, if any is.
-fn next_stage(narration: &Narration, now: Instant, shown_us: u64) -> Option<Progress> {
+fn next_progress(narration: &Narration, now: Instant, shown_us: u64) -> Option<Progress> {
     let walkthrough = &narration.walkthrough;
     let is_verdict_due = walkthrough.verdict_at <= now;
-    match narration.stage {
-        Progress::Events(count) => match walkthrough.events.get(count) {
+    match narration.progress {
+        Progress::StepsShown(count) => match walkthrough.events.get(count) {
             Some(next) if next.at <= now && shown_us >= READING_US => {
-                Some(Progress::Events(count + 1))
+                Some(Progress::StepsShown(count + 1))
             }
             None if is_verdict_due && shown_us >= LAST_EVENT_US => Some(Progress::Verdict),
             _ => None,
         },
-        Progress::Waiting if is_verdict_due => Some(Progress::Past),
-        Progress::Verdict if shown_us >= VERDICT_US => Some(Progress::Past),
+        Progress::Waiting if is_verdict_due => Some(Progress::Finished),
+        Progress::Verdict if shown_us >= VERDICT_US => Some(Progress::Finished),
         _ => None,
     }
 }
@@ -183,7 +184,8 @@ impl Lab {
         self.latest_change().is_some()
     }
 
-    /// Drops the walkthrough of an earlier change, and begins the search for that of a new one.
+    /// Drops the walkthrough of an earlier change, and begins the search for the new change's
+    /// walkthrough.
     pub(super) fn check_narration(&mut self) {
         let latest = self.latest_change();
         let now = self.session.clock();
@@ -277,7 +279,7 @@ impl Lab {
     /// not marked as harmless before its verdict, because the harm may be yet to come.
     pub(super) fn blames(&self) -> Blames {
         let mut blames = self.attribution.blames();
-        if let Some(Narration { walkthrough, stage: Progress::Events(_) }) =
+        if let Some(Narration { walkthrough, progress: Progress::StepsShown(_) }) =
             &self.pacing.narrator.narration
             && !walkthrough.fault_change.is_repair
         {
@@ -310,7 +312,7 @@ impl Lab {
         }
 
         let narrator = &self.pacing.narrator;
-        let Narration { walkthrough, stage } = narrator.narration.as_ref()?;
+        let Narration { walkthrough, progress } = narrator.narration.as_ref()?;
         let last_shot = narrator.shots.last()?;
         if let Some(shot) = narrator.shots.iter().find(|shot| now < shot.ends) {
             return Some(self.play_shot(Some(shot.clone()), real_us));
@@ -319,7 +321,7 @@ impl Lab {
         // Participants remember how a transaction ended, so its picture never goes out of date.
         let keeps_last_shot = self.session.facts().runs_transactions
             && (walkthrough.lab_experiment.is_some() || walkthrough.is_unsafe);
-        let are_events_read = *stage == Progress::Events(walkthrough.events.len())
+        let are_events_read = *progress == Progress::StepsShown(walkthrough.events.len())
             && narrator.shown_us >= LAST_EVENT_US;
         let verdict_at = walkthrough.verdict_at;
         if !are_events_read || now >= verdict_at {

@@ -52,10 +52,10 @@ impl Lab {
     }
 
     /// Lists the messages that the narrated violations are about, for the picture to show. Lists
-    /// none if the user has stepped to a record, `event`, other than that of the latest violation.
+    /// none if the user has stepped to a record, `event`, other than the latest violation's record.
     pub(super) fn citations(&self, subject: &Subject, event: Option<EventId>) -> Vec<Citation> {
         let Some(narration) = &self.pacing.narrator.narration else { return Vec::new() };
-        let mut findings = narration.violations();
+        let mut findings = narration.trailing_violations();
         // A task may reach its goal long after the key events, and its verdict is then about the
         // goal's finding. Cite that too, if it is newer than the others and was raised just now.
         if self.has_reached_goal()

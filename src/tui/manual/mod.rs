@@ -2,11 +2,11 @@
 //! happens to each message.
 //!
 //! From the top, the screen has a header, a caption, a body, any violated guarantee, and the keys.
-//! The body has a sequence diagram or the *stage*, which draws the nodes as cards. It also shows
-//! each node's own state, and the script.
+//! The body has three parts:
 //!
-//! The session's `Director` plays the script. The run is *quiet* if nothing more happens until the
-//! next action.
+//! - The messages, as a sequence diagram or on the *stage*, which draws the nodes as cards.
+//! - The state table, with what each node stores and believes.
+//! - The script.
 
 mod caption;
 mod chart;
@@ -23,7 +23,6 @@ use ratatui::layout::{
 
 pub(super) use self::caption::caption;
 use crate::english;
-use crate::lab::session::diagram::Diagram;
 use crate::lab::text::findings;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::{Finding, display_names};
@@ -55,7 +54,8 @@ pub(super) fn draw(
         Some(toast) => (StyleRole::Accent, toast.to_owned()),
         None => (StyleRole::Text, caption(lab)),
     };
-    let caption_rows = wrapped(&context.theme.tell(&caption_text), area.width.into()).len();
+    let caption_rows =
+        wrapped(&context.theme.substitute_names(&caption_text), area.width.into()).len();
 
     with_run_view(context, lab, |run, options| {
         let summary = RunSummary::read(&run);
@@ -73,8 +73,8 @@ pub(super) fn draw(
             body = body.inner(Margin::new(0, 1));
         }
 
-        let member = lab.selected_member();
-        let target = member.is_node().then_some(member);
+        let selected = lab.selected_member();
+        let target = selected.is_node().then_some(selected);
         let cluster = Cluster { summary: &summary, options, target };
 
         draw_header(lab, header, &mut canvas);
@@ -110,15 +110,20 @@ fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
 
 /// Describes the clock for the header. It runs only during a line such as `wait 1s`.
 fn clock_status(lab: &Lab) -> &'static str {
+    // The director plays the script, and controls the timers.
     if let Some(director) = lab.session().director() {
+        // A `wait` is in progress, although the user may have paused playback.
         if matches!(director.clock, Clock::RunningUntil(_)) {
             return if lab.running { "timers are running" } else { "paused during a wait" };
         }
+        // The user is in control, so the clock stays stopped even after the script's last line.
         if director.is_manual {
             return "manual: timers are stopped";
         }
     }
-    if lab.is_quiet() && !lab.has_next_line() { "end of the script" } else { "timers are stopped" }
+    // A *quiet* run has finished its current action, and nothing happens until the next one.
+    let is_script_over = lab.is_quiet() && !lab.has_next_line();
+    if is_script_over { "end of the script" } else { "timers are stopped" }
 }
 
 fn draw_body(
@@ -129,36 +134,34 @@ fn draw_body(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    // What each node itself stores and believes, as the protocol draws it.
-    let state: Option<Diagram> =
-        lab.session().own_state(&lab.scene, Some(caption::acting_member(lab)));
-    let chart = chart::Messages::read(lab);
-    let body =
-        Body::arrange(state.as_ref(), lab.scene.nodes.len(), |pitch| chart.width(pitch), area);
+    let state_table = lab.session().own_state(&lab.scene, Some(caption::acting_member(lab)));
+    let sequence_diagram = chart::Messages::read(lab);
+    let diagram_width = |lifeline_spacing| sequence_diagram.width(lifeline_spacing);
+    let body = Body::arrange(state_table.as_ref(), lab.scene.nodes.len(), diagram_width, area);
 
     if lab.manual.shows_stage {
         draw_stage(lab, cluster, body.picture, canvas.buf, drawn);
     } else {
         let [up, down] =
             manual_offers::scroll_keys(context).map(|command| context.hints().name(command));
-        chart.draw(lab, ScrollKeys { up, down }, body.picture, canvas, drawn);
+        sequence_diagram.draw(lab, ScrollKeys { up, down }, body.picture, canvas, drawn);
     }
 
-    cluster.draw_state(state.as_ref(), body.state, canvas.buf, &mut drawn.hits);
-    if let Some(state) = &state {
-        canvas.paragraph(body.title, StyleRole::Title, &state.title);
-        canvas.paragraph(body.caption, StyleRole::Text, &state.caption);
+    cluster.draw_state(state_table.as_ref(), body.state, canvas.buf, &mut drawn.hits);
+    if let Some(table) = &state_table {
+        canvas.paragraph(body.title, StyleRole::Title, &table.title);
+        canvas.paragraph(body.caption, StyleRole::Text, &table.caption);
     }
     script::draw(lab, body.script, canvas);
 }
 
-/// Draws the stage, and makes its messages clickable like the diagram's.
+/// Draws the stage, and makes its messages clickable like those in the sequence diagram.
 fn draw_stage(lab: &Lab, cluster: &Cluster<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     let mut hits: Vec<Hit> = Vec::new();
     cluster.draw_stage(Choice { selected: selected_index(lab) }, area, buf, &mut hits);
 
-    // Record a waiting message as a clickable row with its index, as the diagram does. Pass on the
-    // other click targets unchanged.
+    // Record a waiting message as a clickable row with its index, as the sequence diagram does.
+    // Pass on the other click targets unchanged.
     let waiting = lab.session().waiting();
     for hit in hits {
         match waiting.iter().position(|message| hit.target == Selection::Record(message.sent)) {

@@ -72,7 +72,7 @@ pub(super) fn draw(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
 }
 
 fn wrap(style: StyleRole, text: &str, width: u16, theme: &Theme) -> Vec<Spans> {
-    spans::paragraph(style, &theme.tell(text), width.into())
+    spans::paragraph(style, &theme.substitute_names(text), width.into())
 }
 
 /// Draws as many of the latest lines as fit side by side.

@@ -12,7 +12,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The widest gap between columns.
 const GAP_MAX: usize = 5;
-/// The narrowest gap with which the long headings are used.
+/// The narrowest gap that allows the long headings.
 const LONG_HEADINGS_GAP_MIN: usize = 2;
 /// The value of a metric of a node that cannot be reached.
 const UNKNOWN: &str = "?";

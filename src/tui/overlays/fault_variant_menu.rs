@@ -194,7 +194,7 @@ impl Layout {
     }
 }
 
-/// Returns the fewest rows with which the columns of all groups fit side by side.
+/// Returns the fewest rows that let the columns of all groups fit side by side.
 fn fewest_rows(groups: &[&[Item]], column_width: usize, width: usize) -> usize {
     let item_count = groups.iter().map(|group| group.len()).sum();
     for rows in 1..item_count {

@@ -56,6 +56,9 @@ pub enum Ask {
 }
 
 impl Ask {
+    /// A plainer name for `Hands`.
+    pub(crate) const VOTE_COUNTS: Ask = Ask::Hands;
+
     /// Returns the prompt text.
     pub const fn question(self) -> &'static str {
         match self {

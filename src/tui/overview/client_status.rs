@@ -17,7 +17,7 @@ use crate::lab::MilestoneEvent;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
 use crate::oracles::Operation;
-use crate::sim::{Address, EventId, Op, ProcessState, Span};
+use crate::sim::{Address, EventId, Op, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT, request_history};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
@@ -180,7 +180,7 @@ fn format_latency(summary: &RunSummary<'_>, latency: Span) -> String {
 /// Lists each monitor's status, with the nodes that it reports as unhealthy.
 pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     let alarms = active_alarms(summary);
-    let are_all_up = summary.scene().nodes.iter().all(|node| node.life == ProcessState::Up);
+    let are_all_up = summary.scene().nodes.iter().all(|node| node.is_running());
     let monitors = (1..=summary.scene().monitors).map(Address::Monitor);
     monitors.map(|monitor| monitor_status(monitor, &alarms, are_all_up)).collect()
 }
@@ -298,10 +298,10 @@ impl Importance {
     }
 }
 
-/// Returns the text before a status, such as "client c1 ". `Theme::tell` replaces addresses with
-/// display names.
+/// Returns the text before a status, such as "client c1 ". `Theme::substitute_names` replaces
+/// addresses with display names.
 fn label(client: Address, summary: &RunSummary<'_>, options: &ViewOptions<'_>) -> String {
-    let name = options.theme.tell(client.to_string());
+    let name = options.theme.substitute_names(client.to_string());
     match client {
         Address::Monitor(_) => "monitor: ".to_owned(),
         _ if summary.has_service_graph() => format!("{name} "),

@@ -232,7 +232,10 @@ fn draw_title_bar(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf:
 
     let row = Row::new(options.theme).say(StyleRole::Accent, "faultlab ");
     let title_width = left_width.saturating_sub(row.width());
-    let title = first_fit(titles.into_iter().map(|title| options.theme.tell(title)), title_width);
+    let title = first_fit(
+        titles.into_iter().map(|title| options.theme.substitute_names(title)),
+        title_width,
+    );
     row.say(StyleRole::Title, title).draw(Rect { width: left_width as u16, ..area }, buf);
     status.draw_right(area, 0, buf);
 }

@@ -1,9 +1,13 @@
 //! How far the lab has got in presenting a run.
 //!
 //! A run has too many messages to watch, so the lab shows one *topic* at a time, such as a request
-//! or an election. `Focus` is its position in the current topic. After a fault, a *walkthrough*
-//! chooses the topics instead. It presents the deciding events as numbered steps, and ends with a
-//! verdict. `Narration` is the position in the walkthrough.
+//! or an election. For example, it plays an election while the headline above the picture reports
+//! "n2 became leader", and then it moves on to a write. `Focus` is the position in the current
+//! topic.
+//!
+//! After a fault, a *walkthrough* chooses what to show instead. For a crashed leader, its numbered
+//! steps might be a follower's timeout and the election of a new leader. It ends with a verdict on
+//! whether the cluster tolerated the fault. `Narration` is the position in the walkthrough.
 
 use super::headline::Headline;
 use crate::lab::session::diagram::Diagram;
@@ -15,8 +19,8 @@ use crate::sim::Instant;
 /// The topic that the lab is showing, and how far the headline has got with it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Focus {
-    /// The plan for showing the current topic, or else the last one. There is none after a jump in
-    /// time.
+    /// The plan for showing the current topic. Between topics, this is still the previous topic's
+    /// plan. It is `None` after a jump in time.
     pub shot: Option<Shot>,
     /// The number of the shot's progress reports, such as "n2 became leader", that the headline
     /// has reached.
@@ -39,7 +43,7 @@ pub(crate) struct Focus {
 #[derive(Debug)]
 pub(crate) struct Narration {
     pub walkthrough: Walkthrough,
-    pub stage: Progress,
+    pub progress: Progress,
 }
 
 /// The progress of a walkthrough.
@@ -48,29 +52,30 @@ pub(crate) enum Progress {
     /// There are no steps to show, so the lab follows its usual topics until the verdict is due.
     Waiting,
     /// This many steps have been shown.
-    Events(usize),
+    StepsShown(usize),
+    /// The verdict is shown, and the picture still belongs to the walkthrough.
     Verdict,
     /// The verdict stays, but the picture has gone on to other topics.
-    Past,
+    Finished,
 }
 
 impl Narration {
     pub const fn has_verdict(&self) -> bool {
-        matches!(self.stage, Progress::Verdict | Progress::Past)
+        matches!(self.progress, Progress::Verdict | Progress::Finished)
     }
 
     /// Returns whether the picture shows the walkthrough, and not one of the usual topics.
     pub const fn controls_picture(&self) -> bool {
-        matches!(self.stage, Progress::Events(_) | Progress::Verdict)
+        matches!(self.progress, Progress::StepsShown(_) | Progress::Verdict)
     }
 
-    /// Lists the violations with which the steps shown so far end. For the steps "violation A,
-    /// election, violation B, violation C", these are B and C.
-    pub fn violations(&self) -> Vec<&Finding> {
-        let steps = match self.stage {
-            Progress::Events(count) => &self.walkthrough.events[..count],
+    /// Lists the consecutive violations at the end of the steps shown so far. For the steps
+    /// "violation A, election, violation B, violation C", these are B and C.
+    pub fn trailing_violations(&self) -> Vec<&Finding> {
+        let steps = match self.progress {
+            Progress::StepsShown(count) => &self.walkthrough.events[..count],
             Progress::Verdict => &self.walkthrough.events[..],
-            Progress::Waiting | Progress::Past => &[],
+            Progress::Waiting | Progress::Finished => &[],
         };
         let mut violations = Vec::new();
         for step in steps {

@@ -75,7 +75,7 @@ impl Heading {
         }
         if is_large_screen {
             // Leave a blank row above the picture.
-            rows.top(1);
+            rows.skip_top_row();
         }
         rows
     }

@@ -302,6 +302,16 @@ impl RowAllocator {
         taken
     }
 
+    /// Leaves a blank row at the top.
+    fn skip_top_row(&mut self) {
+        self.top(1);
+    }
+
+    /// Leaves a blank row at the bottom.
+    fn skip_bottom_row(&mut self) {
+        self.bottom(1);
+    }
+
     /// Takes up to `height` rows from the bottom.
     fn bottom(&mut self, height: u16) -> Rect {
         let height = height.min(self.remaining.height);

@@ -21,7 +21,7 @@ use super::{Controls, RowAllocator, clear_screen, footer, header};
 pub use crate::compat::types::tui_overview_observer_view::*;
 use crate::lab::trace_queries::received_messages::{self, LatestMessage};
 use crate::lab::{Kind, Milestone, Session};
-use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Span};
+use crate::sim::{Address, Instant, NodeSnapshot, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{ago, instant, span};
@@ -78,14 +78,14 @@ pub fn side_by_side(
     let ObserverGroup { members, told: caption } = observers;
     let mut rows = RowAllocator { remaining: clear_screen(options, area, buf) };
     header::draw(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
-    rows.top(1);
+    rows.skip_top_row();
 
     footer::draw_key_hints(controls, options, rows.bottom(1), buf);
     // Draw the bar of failure classes with an empty list of faults. Highlighting the injected
     // fault's class would reveal something that the observers cannot know.
     footer::draw_class_bar(&[], options, controls, &mut rows, buf);
     footer::draw_notice(Some(controls.status_message_or(caption)), options, &mut rows, buf);
-    rows.bottom(1);
+    rows.skip_bottom_row();
 
     for (index, Lane { name, moment: run }) in (0..).zip(lanes) {
         let panel = panel_area(rows.remaining, index, lanes.len() as u16);
@@ -220,11 +220,11 @@ impl<'a> Observations<'a> {
 
 /// Gives an observer's own role and term, or "not running".
 fn describe_observer(run: &RunView<'_>, node: &NodeSnapshot) -> Wordings {
-    if node.life != ProcessState::Up {
+    if !node.is_running() {
         return Wordings::new(StyleRole::Muted, vec!["not running".to_owned()]);
     }
-    let terminology = run.words();
-    let status = &node.glance;
+    let terminology = run.terminology();
+    let status = node.status();
     let style = if status.role.leads() { StyleRole::Accent } else { StyleRole::Text };
     let text = format!("{}{}", terminology.role(status.role), terminology.within(status.epoch));
     Wordings::new(style, vec![text])

@@ -16,7 +16,7 @@ use crate::narration::shots::{Shot, Timeout, Topic};
 use crate::narration::subject::topic_of;
 use crate::narration::walkthrough::Citation;
 use crate::oracles::Subject;
-use crate::sim::{Address, EventId, EventKind, ProcessState, RunningTimer, Span};
+use crate::sim::{Address, EventId, EventKind, RunningTimer, Span};
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_glyphs::instant;
 
@@ -141,7 +141,7 @@ impl<'a> RunSummary<'a> {
     /// Returns a node's own timer for the timeout that the shot is waiting for, if it has one.
     pub(crate) fn waiting_timer(&self, node: Address) -> Option<RunningTimer> {
         let timeout = self.awaited_timeout()?;
-        if self.scene().nodes.get(node.index())?.life != ProcessState::Up {
+        if !self.scene().nodes.get(node.index())?.is_running() {
             return None;
         }
         // If the topic is whether some node is alive, only the node whose timer expires shows it.

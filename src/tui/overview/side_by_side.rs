@@ -226,7 +226,7 @@ pub(crate) fn draw_with_caption(
     footer::draw_key_hints(controls, options, rows.bottom(1), buf);
     footer::draw_notice(controls.status_message(), options, &mut rows, buf);
     caption::draw(card, options, &mut rows, buf);
-    rows.top(1);
+    rows.skip_top_row();
 
     // Hide the runs' headlines while the slide asks a question, since they would reveal the answer.
     let options = ViewOptions { asks: card.page == Some(Page::Asks), ..options.clone() };
@@ -326,7 +326,8 @@ fn draw_stacked_headline(headline: &Headline, canvas: &mut Canvas<'_>) {
         canvas.put(area.x, area.y + 1, &format!("[ {word} ]"), *word_style);
     }
 
-    let sentences = sentences.each_ref().map(|text| canvas.theme.tell(text).into_owned());
+    let sentences =
+        sentences.each_ref().map(|text| canvas.theme.substitute_names(text).into_owned());
     let lines = wrap_explanation(&sentences, area.width.into(), EXPLANATION_ROWS.into());
     for (y, (style, line)) in (area.y + Size::Small.rows()..).zip(lines) {
         canvas.put(area.x, y, &line, style);
@@ -390,7 +391,7 @@ pub fn alone(
     let headline = Headline::read(&summary);
 
     if options.is_question_open() {
-        rows.top(1);
+        rows.skip_top_row();
     } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
         let mut canvas = Canvas { buf, theme: options.theme, area: rows.top(Size::Small.rows()) };
         drawing::draw_large(&headline, &ExtraText::default(), Size::Small, &mut canvas);

@@ -30,7 +30,8 @@ pub(super) fn put_fitting<T: AsRef<str>>(
     style: StyleRole,
 ) {
     let width = usize::from(canvas.area.right().saturating_sub(x));
-    let texts = wordings.into_iter().map(|text| canvas.theme.tell(text.as_ref()).into_owned());
+    let texts =
+        wordings.into_iter().map(|text| canvas.theme.substitute_names(text.as_ref()).into_owned());
     let fitting = styled_row::first_fit(texts, width);
     canvas.put(x, y, &fitting, style);
 }

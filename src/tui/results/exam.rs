@@ -163,7 +163,7 @@ impl ExamResult {
         }
         // The exam is a lesson whose last step may have a closing message. Repeat that message
         // here.
-        if let Some(LessonStep::End(end)) = self.exam.exam().beats.last()
+        if let Some(LessonStep::End(end)) = self.exam.exam().steps().last()
             && let Some(takeaway) = &end.takeaway
         {
             sections.push(Section::single("Remember", takeaway.clone()));

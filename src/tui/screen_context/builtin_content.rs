@@ -187,7 +187,7 @@ pub(crate) fn open_talk(link: &str) -> Result<Start, String> {
     if let Some(number) = step {
         presenter.stop = presenter.talk.numbered(number)?;
     }
-    if presenter.talk.beats.is_empty() {
+    if presenter.talk.steps().is_empty() {
         return Err("There is nothing to present.".to_owned());
     }
     Ok(Start::Talk(Box::new(presenter)))

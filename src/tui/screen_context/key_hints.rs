@@ -171,7 +171,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     let can_inject = is_available(context, Action::Class('1').into());
     if can_inject {
         let (arrows, label) = target_key_hint(context.keymap, &fault_target(lab));
-        let target_hint = (arrows, context.theme.tell(label).into_owned());
+        let target_hint = (arrows, context.theme.substitute_names(label).into_owned());
         // The keys that change a compared number come first, and leave no room for the target.
         let compares_number = lab.compared_number().is_some();
         let index = if compares_number { hints.len() } else { 0 };

@@ -141,13 +141,13 @@ impl Presenter {
             return None;
         }
 
-        let steps = &self.talk.beats;
+        let steps = self.talk.steps();
         let run_name = &self.step().run;
         let previous = self.talk.before(self.stop)?;
-        if previous == TalkPosition::OPENS || steps[previous.beat].run == *run_name {
+        if previous == TalkPosition::TITLE || steps[previous.step_index()].run == *run_name {
             return None;
         }
-        let is_new = steps[..self.stop.beat].iter().all(|step| step.run != *run_name);
+        let is_new = steps[..self.stop.step_index()].iter().all(|step| step.run != *run_name);
         Some(if is_new { "A new run, from the start" } else { "Back to an earlier run" })
     }
 }

@@ -1,8 +1,7 @@
-//! Presents a talk: navigation between its steps (`beats`), the audience's votes and the key hints.
+//! Presents a talk: navigation between its steps, the audience's votes and the key hints.
 //!
-//! A *stop* is a position at which the talk pauses: the title slide (`Phase::Opens`), the question
-//! at the start of a step (`Phase::Begins`) or the end of a step (`Phase::Stands`). `go_to` moves
-//! to a stop and sets up the `Lab` that shows it.
+//! A *stop* is a position at which the talk pauses: the title slide, the question at the start of a
+//! step, or the end of a step. `go_to` moves to a stop and sets up the `Lab` that shows it.
 //!
 //! A talk of slides has a `Deck`, which supplies its pictures. Any other talk shows the lab's
 //! overview with a caption. The `caption` module writes the text that the audience sees.
@@ -19,10 +18,10 @@ pub use crate::compat::types::tui_talk_presenter::*;
 use crate::incidents::TRIP_US;
 use crate::lab::{FaultStatus, Origin, Session};
 use crate::lessons::course::format::Member;
+use crate::sim::Address;
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, ProcessState};
 use crate::talks::deck::{Deck, RenderedSlide};
-use crate::talks::{Phase, Run, SavedTalk, Talk, TalkPosition, TalkStep, View, Votes};
+use crate::talks::{Run, SavedTalk, Talk, TalkPosition, TalkStep, View, Votes};
 use crate::tui::cast::motion;
 use crate::tui::input::action::TalkAction;
 use crate::tui::input::keymap::Keymap;
@@ -75,7 +74,7 @@ pub struct Presenter {
 impl Presenter {
     /// Creates a presenter at the start of the talk.
     pub fn new(name: String, talk: Talk) -> Presenter {
-        let stop = talk.stops().next().unwrap_or(TalkPosition::stands(0));
+        let stop = talk.stops().next().unwrap_or(TalkPosition::step_end(0));
         Presenter {
             deck: talk.deck(),
             slide: None,
@@ -94,7 +93,7 @@ impl Presenter {
     }
 
     pub(super) fn step(&self) -> &TalkStep {
-        &self.talk.beats[self.stop.beat]
+        &self.talk.steps()[self.stop.step_index()]
     }
 
     /// Returns the run that the current step shows.
@@ -103,15 +102,15 @@ impl Presenter {
     }
 
     pub(super) fn is_at_title(&self) -> bool {
-        self.stop.phase == Phase::Opens
+        self.stop.is_title()
     }
 
     fn is_at_step_start(&self) -> bool {
-        self.stop.phase == Phase::Begins
+        self.stop.is_step_start()
     }
 
     pub(super) fn is_at_step_end(&self) -> bool {
-        self.stop.phase == Phase::Stands
+        self.stop.is_step_end()
     }
 
     /// Restores the saved position and votes.
@@ -121,7 +120,7 @@ impl Presenter {
         // Discard saved votes for questions that have since been removed, or have gained or lost an
         // answer.
         self.votes.retain(|name, votes| {
-            let step = self.talk.beats.iter().find(|step| step.name == *name);
+            let step = self.talk.steps().iter().find(|step| step.name == *name);
             let question = step.and_then(|step| step.asks.as_ref());
             question.is_some_and(|question| question.answers.len() == votes.first.len())
         });
@@ -129,6 +128,11 @@ impl Presenter {
 
     /// Returns the talk's position and audience votes, in the form in which they are saved.
     pub fn kept(&self) -> SavedTalk {
+        self.progress()
+    }
+
+    /// Returns the position and the votes, for saving.
+    pub(crate) fn progress(&self) -> SavedTalk {
         SavedTalk {
             talk: self.name.clone(),
             beat: self.step().name.clone(),
@@ -148,18 +152,19 @@ impl Presenter {
             Some(deck) => deck.show(stop).session,
             None => self.talk.reach(stop, self.latest_cached_before(stop).cloned()),
         };
-        self.session_cache.retain(|cached, _| cached.beat.abs_diff(stop.beat) <= CACHED_STEPS);
+        self.session_cache
+            .retain(|cached, _| cached.step_index().abs_diff(stop.step_index()) <= CACHED_STEPS);
         self.session_cache.insert(stop, session.clone());
         session
     }
 
     /// Returns the latest cached state of the same run, from which a simulation can continue.
     fn latest_cached_before(&self, stop: TalkPosition) -> Option<&Session> {
-        let steps = &self.talk.beats;
+        let steps = self.talk.steps();
         let (_, session) = self
             .session_cache
             .range(..stop)
-            .filter(|(earlier, _)| steps[earlier.beat].run == steps[stop.beat].run)
+            .filter(|(earlier, _)| steps[earlier.step_index()].run == steps[stop.step_index()].run)
             .last()?;
         Some(session)
     }
@@ -208,7 +213,7 @@ impl Presenter {
             lab.pace.take_at_most(until.since(bounds.from));
         }
         // `cue` tells the lab where to pause, and `mark` is its default target for faults.
-        lab.cue = Some(bounds);
+        lab.set_talk_bounds(Some(bounds));
         lab.mark = default_target(&lab);
         lab.picture = match self.step().view {
             View::Cluster => Picture::Cluster,
@@ -221,15 +226,15 @@ impl Presenter {
     fn update_comparison(&mut self) {
         let mut runs = Vec::new();
         for (step_name, label) in self.step().compares.clone() {
-            if let Some(index) = self.talk.beats.iter().position(|step| step.name == step_name) {
-                runs.push((label, self.run_at(TalkPosition::stands(index))));
+            if let Some(index) = self.talk.steps().iter().position(|step| step.name == step_name) {
+                runs.push((label, self.run_at(TalkPosition::step_end(index))));
             }
         }
         self.comparison_rows = table(&runs);
     }
 
     /// Lists the runs of the slide, if it shows several side by side.
-    pub(crate) fn runs(&self) -> &[(String, Session)] {
+    pub(crate) fn runs_if_several(&self) -> &[(String, Session)] {
         match &self.slide {
             Some(slide) if slide.runs.len() > 1 => &slide.runs,
             _ => &[],
@@ -343,7 +348,7 @@ impl Presenter {
 
     /// Formats the number of the current step, such as `3/12`.
     pub(crate) fn counter(&self) -> String {
-        format!("{}/{}", self.stop.beat + 1, self.talk.beats.len())
+        format!("{}/{}", self.stop.step_index() + 1, self.talk.steps().len())
     }
 }
 
@@ -369,10 +374,6 @@ fn default_target(lab: &Lab) -> Option<Address> {
         .iter()
         .rfind(|(fault, status)| fault.origin == Origin::Hand && *status != FaultStatus::Healed)?;
     let target = *lab.session().targets_of(fault.id)?.first()?;
-    let is_alive = lab
-        .scene
-        .nodes
-        .iter()
-        .any(|node| node.address == target && node.life != ProcessState::Down);
+    let is_alive = lab.scene.nodes.iter().any(|node| node.address == target && !node.is_crashed());
     is_alive.then_some(target)
 }

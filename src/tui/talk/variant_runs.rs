@@ -3,7 +3,7 @@
 
 use crate::lab::Session;
 use crate::sim::collections::SmallMap;
-use crate::talks::{Phase, Talk, TalkPosition};
+use crate::talks::{Talk, TalkPosition};
 
 /// A cache of the states of a talk's side-by-side runs, keyed by the position in the talk and the
 /// index of the run.
@@ -21,20 +21,20 @@ impl VariantRuns {
         is_playing: bool,
     ) -> Vec<(String, Session)> {
         // Keep only the neighbouring steps, because each cached run has a trace of its own.
-        self.0.retain(|(cached, _), _| cached.beat.abs_diff(stop.beat) <= 1);
+        self.0.retain(|(cached, _), _| cached.step_index().abs_diff(stop.step_index()) <= 1);
 
         let mut runs = Vec::new();
-        for (index, variant) in talk.beats[stop.beat].beside.iter().enumerate() {
-            let Ok(varied_talk) = talk.with_variant(stop.beat, variant) else { continue };
+        for (index, variant) in talk.steps()[stop.step_index()].beside.iter().enumerate() {
+            let Ok(varied_talk) = talk.with_variant(stop.step_index(), variant) else { continue };
             let mut session =
-                self.reach(&varied_talk, index, TalkPosition::begins(stop.beat), None);
+                self.reach(&varied_talk, index, TalkPosition::step_start(stop.step_index()), None);
             // `session` is now at the start of the step. Prepare it for playback, or advance it to
             // the end of the step (`Stands`) if the talk is paused there.
             if is_playing {
-                for command in &varied_talk.beats[stop.beat].does {
+                for command in &varied_talk.steps()[stop.step_index()].does {
                     _ = session.apply(command.clone());
                 }
-            } else if stop.phase == Phase::Stands {
+            } else if stop.is_step_end() {
                 session = self.reach(&varied_talk, index, stop, Some(session));
             }
             runs.push((variant.name.clone(), session));

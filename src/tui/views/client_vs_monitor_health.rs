@@ -170,7 +170,8 @@ fn is_gray_failure(run: &RunView<'_>, node: Address, monitor: Address) -> bool {
     is_reported && !outage_or_gray_failure::is_bystander(run.session, node)
 }
 
-/// Returns whether a fault affects a node or its links, or did so within the period `LATELY`.
+/// Returns whether a fault affects a node or its links, or affected them within the period
+/// `LATELY`.
 fn has_recent_fault(run: &RunView<'_>, node: Address) -> bool {
     run.session.panel().truth().held_within(node, run.scene.now, LATELY)
 }

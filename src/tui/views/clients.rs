@@ -178,7 +178,10 @@ fn latest_requests_row<'a>(
 pub(super) fn append_outcome(row: &mut Row<'_>, request: &Operation, run: &RunView<'_>) {
     let Some((_, outcome)) = request.returned else {
         // The client gave up without a response.
-        row.add(StyleRole::Failure, format!("✗ {}", event_glyphs::gave_up_label(run.words())));
+        row.add(
+            StyleRole::Failure,
+            format!("✗ {}", event_glyphs::gave_up_label(run.terminology())),
+        );
         row.add(StyleRole::Text, latency_text("after", request, run));
         row.add(StyleRole::Muted, run.session.rename(&format!(": {}", request.op)));
         return;

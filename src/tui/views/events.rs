@@ -504,7 +504,7 @@ fn record_row<'a>(record: &Record, run: &RunView<'_>, options: &ViewOptions<'a>)
     let reason = if is_caused_by_absence(record) { ": no message arrived" } else { "" };
     time_row(options, record.at)
         .say(glyph_style, format!("{glyph} "))
-        .say(text_style, run.session.rename(&describe(record, run.words())))
+        .say(text_style, run.session.rename(&describe(record, run.terminology())))
         .say(StyleRole::Muted, reason)
 }
 

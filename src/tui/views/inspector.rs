@@ -181,7 +181,7 @@ fn node_rows<'a>(
     rows.extend(node_fault_rows(run, options, node));
     rows.extend(client_vs_monitor_health::node_rows(run, options, node.address, size));
 
-    if node.life == ProcessState::Down {
+    if node.is_crashed() {
         rows.push(heading(options, "last state before the crash"));
     }
     // Add a row for each field in the node's own state report, including its term.
@@ -204,8 +204,8 @@ fn node_rows<'a>(
 }
 
 fn state_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
-    let role = run.words().role(node.glance.role);
-    match node.life {
+    let role = run.terminology().role(node.status().role);
+    match node.process_state() {
         ProcessState::Up => name_value_row(options, "state", StyleRole::Text, role),
         state => name_value_row(
             options,
@@ -241,7 +241,7 @@ fn timer_rows<'a>(
     let mut rows = Vec::new();
     for (timer, due) in &inspection.timers {
         let title = timer_title(timer);
-        let text = match inspection.node.life {
+        let text = match inspection.node.process_state() {
             ProcessState::Paused => format!("{title}, paused"),
             _ => format!("{title} in {}", event_glyphs::span(due.since(run.scene.now))),
         };
@@ -253,12 +253,12 @@ fn timer_rows<'a>(
 /// Returns whether to show a node's disk status. For a service instance, it is shown only if the
 /// disk is faulty.
 fn shows_disk(run: &RunView<'_>, node: &NodeSnapshot) -> bool {
-    let durability = node.mood;
+    let durability = node.durability();
     run.session.scenario().services().is_none() || durability != CrashDurability::Durable
 }
 
 fn disk_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
-    let durability = node.mood.word();
+    let durability = node.durability().word();
     let text = match node.unsynced {
         0 => format!("{durability}, all synced"),
         writes => format!("{durability}, {writes} not synced yet"),
@@ -334,7 +334,7 @@ fn log_rows<'a>(
 ) -> Vec<Row<'a>> {
     // Label log entries with the first letter of the protocol's word for an entry, or else for an
     // epoch: `t4` for term 4.
-    let terms = run.words();
+    let terms = run.terminology();
     let epoch_word = if terms.entry.is_empty() { terms.epoch } else { terms.entry };
     let letter = epoch_word.get(..1);
     let committed = if terms.decided.is_empty() { "committed" } else { terms.decided };
@@ -444,7 +444,7 @@ fn record_lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -
     };
 
     let (glyph, style) = event_glyphs::mark(record);
-    let description = run.session.rename(&event_glyphs::describe(record, run.words()));
+    let description = run.session.rename(&event_glyphs::describe(record, run.terminology()));
     let time = format!("{}, {}", record.at, event_glyphs::ago(run.scene.now, record.at));
     let mut lines = vec![
         Line::plain(name_value_row(options, "event", style, format!("{glyph} {description}"))),
@@ -475,7 +475,7 @@ fn cause_line<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, cause: CausalPar
         CausalParent::LackOf(_) => "missing",
     };
     let description = match run.session.record(cause.id()) {
-        Some(record) => run.session.rename(&event_glyphs::describe(record, run.words())),
+        Some(record) => run.session.rename(&event_glyphs::describe(record, run.terminology())),
         None => "no longer recorded".to_owned(),
     };
     let row = name_value_row(options, name, StyleRole::Text, format!("{} ", cause.id()))

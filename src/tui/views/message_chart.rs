@@ -60,7 +60,7 @@ impl Chart {
                 continue;
             }
             // Allow every lifeline as much width as the longest display name needs.
-            let name_width = theme.tell(member.to_string()).width();
+            let name_width = theme.substitute_names(member.to_string()).width();
             lifeline_width = lifeline_width.max(name_width + NAME_PADDING);
             if (members.len() + 1) * lifeline_width > usize::from(width) {
                 break;

@@ -215,8 +215,8 @@ fn flight_row<'a>(
     width: usize,
 ) -> Row<'a> {
     let flight = group.first;
-    // Round the length up to an odd number, so that the line has a middle cell and is as long as
-    // that of a dropped message.
+    // Round the length up to an odd number, so that the line has a middle cell and is as long as a
+    // dropped message's line.
     let length = arrow_length(width) / 2 * 2 + 1;
     let position = if options.reduced_motion {
         length / 2

@@ -1,7 +1,7 @@
 //! Pane layout for any terminal size.
 //!
-//! The first row is the title bar, and the panes share the rest. `Pane::Grid` shows the cluster.
-//! `Pane::Chain` is at the bottom and shows the *lanes*, a chart of the run over time.
+//! The first row is the title bar, and the panes share the rest. The pane at the bottom shows the
+//! *lanes*, a chart of the run over time.
 //!
 //! There are three layouts. The two smaller ones leave out the lanes if the screen is short.
 //!
@@ -19,6 +19,9 @@
 use ratatui::layout::{Rect, Size};
 
 use super::view_inputs::Pane;
+
+const CLUSTER_PANE: Pane = Pane::Grid;
+const LANES_PANE: Pane = Pane::Chain;
 
 /// Minimum usable width of the lab, in columns.
 pub const WIDTH_MIN: u16 = 40;
@@ -83,11 +86,11 @@ struct Layout {
 fn one_column_layout(body: Rect) -> Layout {
     let lanes_height = if body.height >= ONE_COLUMN_LANES_FROM { LANE_ROWS } else { 0 };
     let (upper, lanes) = split_bottom(body, lanes_height);
-    let (grid, events) = split_off_events(upper);
+    let (cluster, events) = split_off_events(upper);
 
-    let mut panes = vec![(Pane::Grid, grid)];
+    let mut panes = vec![(CLUSTER_PANE, cluster)];
     if !lanes.is_empty() {
-        panes.push((Pane::Chain, lanes));
+        panes.push((LANES_PANE, lanes));
     }
     Layout { panes, events }
 }
@@ -97,11 +100,11 @@ fn two_column_layout(body: Rect) -> Layout {
     let lanes_height = if body.height >= TWO_COLUMN_LANES_FROM { body.height / 4 + 1 } else { 0 };
     let (upper, lanes) = split_bottom(body, lanes_height);
     let (top, events) = split_off_events(upper);
-    let (grid, inspector) = split_left(top, body.width / 2);
+    let (cluster, inspector) = split_left(top, body.width / 2);
 
-    let mut panes = vec![(Pane::Grid, grid), (Pane::Inspector, inspector)];
+    let mut panes = vec![(CLUSTER_PANE, cluster), (Pane::Inspector, inspector)];
     if !lanes.is_empty() {
-        panes.push((Pane::Chain, lanes));
+        panes.push((LANES_PANE, lanes));
     }
     Layout { panes, events }
 }
@@ -111,10 +114,10 @@ fn two_column_layout(body: Rect) -> Layout {
 fn wide_layout(body: Rect) -> Layout {
     let lanes_height = (body.height / 4 + 1).min(LANE_ROWS_MAX);
     let (upper, lanes) = split_bottom(body, lanes_height);
-    let (grid, right) = split_left(upper, body.width * 11 / 20);
+    let (cluster, right) = split_left(upper, body.width * 11 / 20);
     let (inspector, events) = split_bottom(right, right.height / 2);
 
-    let panes = vec![(Pane::Grid, grid), (Pane::Inspector, inspector), (Pane::Chain, lanes)];
+    let panes = vec![(CLUSTER_PANE, cluster), (Pane::Inspector, inspector), (LANES_PANE, lanes)];
     Layout { panes, events }
 }
 

@@ -34,6 +34,11 @@ pub struct RunView<'a> {
 impl<'a> RunView<'a> {
     /// Returns the protocol's names for its roles and counters.
     pub fn words(&self) -> &'static Terminology {
+        self.terminology()
+    }
+
+    /// A plainer name for [`RunView::words`].
+    pub(crate) fn terminology(&self) -> &'static Terminology {
         &self.session.scenario().protocol.entry().words
     }
 

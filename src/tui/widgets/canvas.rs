@@ -1,7 +1,7 @@
 //! A canvas that draws text and boxes, clipped to an area.
 //!
-//! Text passes through `Theme::tell`, which replaces IDs such as `n7` with display names.
-//! `Theme::ink` gives the style for a `StyleRole`.
+//! Text passes through `Theme::substitute_names`, which replaces IDs such as `n7` with display
+//! names. `Theme::ink` gives the style for a `StyleRole`.
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
@@ -63,7 +63,7 @@ impl Canvas<'_> {
         }
 
         let style = self.style(style_role);
-        let text = self.theme.tell(text);
+        let text = self.theme.substitute_names(text);
         let room = usize::from(area.right() - x);
         // No text has more columns than bytes, and bytes are quicker to count.
         let is_too_long = text.len() > room && text.width() > room;
@@ -81,7 +81,9 @@ impl Canvas<'_> {
     /// if none fits.
     pub(crate) fn put_first_fit(&mut self, at: Rect, wordings: &[String], style: StyleRole) {
         let room = usize::from(at.width);
-        if let Some(text) = wordings.iter().find(|text| self.theme.tell(*text).width() <= room) {
+        if let Some(text) =
+            wordings.iter().find(|text| self.theme.substitute_names(*text).width() <= room)
+        {
             self.put(at.x, at.y, text, style);
         }
     }
@@ -118,7 +120,7 @@ impl Canvas<'_> {
 
     /// Wraps text into the top of `area`, and returns what is left.
     pub(crate) fn paragraph(&mut self, area: Rect, style: StyleRole, text: &str) -> Rect {
-        let rows = spans::paragraph(style, &self.theme.tell(text), area.width.into());
+        let rows = spans::paragraph(style, &self.theme.substitute_names(text), area.width.into());
         draw_rows(&rows, area, self)
     }
 

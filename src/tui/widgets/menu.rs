@@ -36,7 +36,7 @@ pub(crate) fn draw(
     let mut rows = Vec::new();
     for (row, index) in (0..).zip(viewport.range()) {
         let style = if index == selected { StyleRole::Selection } else { StyleRole::Text };
-        let item = theme.tell(&items[index]);
+        let item = theme.substitute_names(&items[index]);
         put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(style));
         rows.push((Rect { y: inner.y + row, height: 1, ..inner }, index));
     }

@@ -102,9 +102,9 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     }
 }
 
-/// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns two
-/// widths: that of the space before a piece, and that of the piece itself. The first row is
-/// indented by `first_indent` columns, and later rows by `later_indent`.
+/// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns the
+/// width of the space before a piece, and the width of the piece itself. The first row is indented
+/// by `first_indent` columns, and later rows by `later_indent`.
 pub(crate) fn wrap_pieces<T>(
     pieces: impl Iterator<Item = T>,
     measure: impl Fn(&T) -> (usize, usize),

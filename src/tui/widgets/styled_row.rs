@@ -44,7 +44,7 @@ impl<'a> Row<'a> {
 
     /// Appends text in the given style.
     pub fn add(&mut self, style: StyleRole, text: impl Into<Cow<'static, str>>) {
-        let text = self.theme.tell(text.into());
+        let text = self.theme.substitute_names(text.into());
         self.width += text.width();
         self.spans.push((style, text.into_owned()));
     }
@@ -87,7 +87,7 @@ impl<'a> Row<'a> {
 
     /// Wraps `text` after this row, with later rows indented as far as the first.
     pub(crate) fn hanging(self, style: StyleRole, text: &str, width: usize) -> Vec<Row<'a>> {
-        let rows = spans::hanging(self.spans, style, &self.theme.tell(text), width);
+        let rows = spans::hanging(self.spans, style, &self.theme.substitute_names(text), width);
         rows.into_iter().map(|row| Row::of(self.theme, row)).collect()
     }
 

@@ -237,6 +237,11 @@ impl Theme {
     /// graph, key IDs (which become request types). This is applied to all drawn text. Call it
     /// before wrapping text, because a name can be wider than the ID.
     pub fn tell<'a>(&self, text: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
+        self.substitute_names(text)
+    }
+
+    /// A plainer name for [`Theme::tell`].
+    pub(crate) fn substitute_names<'a>(&self, text: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
         let text = shorten_surge_ids(text.into());
         if self.names.is_empty() {
             return text;

@@ -11,7 +11,7 @@ use super::service_graph;
 use crate::faults::{self, Change, Effect, FaultSpec, Target};
 use crate::lab::scenario::{Scenario, build_simulation, resolve_service_graph};
 use crate::protocols::facts::Facts;
-use crate::sim::{CorruptionSite, LieKind, NodeSnapshot, ProcessState, WorldSnapshot};
+use crate::sim::{CorruptionSite, LieKind, NodeSnapshot, WorldSnapshot};
 use crate::workloads::Probe;
 
 impl Scenario {
@@ -98,10 +98,7 @@ fn already_down(fault: &FaultSpec, snapshot: &WorldSnapshot) -> Option<String> {
     else {
         return None;
     };
-    let is_down = snapshot
-        .nodes
-        .iter()
-        .any(|state| state.address == *node && state.life == ProcessState::Down);
+    let is_down = snapshot.nodes.iter().any(|state| state.address == *node && state.is_crashed());
     is_down.then(|| format!("{node} has already crashed. Choose another node with the arrow keys."))
 }
 
@@ -111,8 +108,7 @@ fn protocol_refusal(
     facts: &Facts,
     snapshot: &WorldSnapshot,
 ) -> Option<&'static str> {
-    let has_decided =
-        |node: &NodeSnapshot| node.life == ProcessState::Up && node.glance.decided > 0;
+    let has_decided = |node: &NodeSnapshot| node.is_running() && node.status().decided > 0;
     match fault {
         // A protocol that decides only one value goes silent once all nodes know that value. These
         // faults affect only messages between nodes.

@@ -32,7 +32,7 @@ use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
 use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::{Address, FaultId, Instant, Span, TimedInput};
 
-/// The seed with which every script runs, so that its lines always have the same outcome.
+/// Every script runs with this seed, so that its lines always have the same outcome.
 pub(crate) const SEED: u64 = 1;
 
 /// The start of the name under which a scenario saves a fault that the user injected.

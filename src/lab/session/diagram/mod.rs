@@ -23,7 +23,7 @@ pub(crate) use crate::protocols::common::diagram::{
     SlotStatus, Storage, Table, Tone,
 };
 use crate::protocols::common::topic::Followed;
-use crate::sim::{Address, EventId, NodeSnapshot, ProcessState, WorldSnapshot};
+use crate::sim::{Address, EventId, NodeSnapshot, WorldSnapshot};
 
 /// Number of log entries in the default diagram.
 const ENTRIES: u64 = 12;
@@ -164,11 +164,12 @@ impl Session {
         if scene.nodes.len() > NODES_MAX {
             return None;
         }
-        // Show the last `ENTRIES` entries of the live node that has committed the most. `glance` is
-        // a node's status, with its commit index (`decided`) and log length.
-        let running = scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
-        let most_advanced = running.max_by_key(|node| (node.glance.decided, node.glance.length))?;
-        let last = most_advanced.glance.length;
+        // Show the last `ENTRIES` entries of the live node that has committed the most. `decided`
+        // is a node's commit index.
+        let running = scene.nodes.iter().filter(|node| !node.is_crashed());
+        let most_advanced =
+            running.max_by_key(|node| (node.status().decided, node.status().length))?;
+        let last = most_advanced.status().length;
         let first = last.saturating_sub(ENTRIES) + 1;
         let table = self.log_table(&scene.nodes, first, last)?;
 
@@ -197,7 +198,8 @@ impl Session {
         for node in nodes {
             // `inspect` reads from the end of a log, so ask for enough entries to reach back to
             // `first`.
-            let rows_to_read = (node.glance.length + 1).saturating_sub(first).min(ENTRIES_READ_MAX);
+            let rows_to_read =
+                (node.status().length + 1).saturating_sub(first).min(ENTRIES_READ_MAX);
             let log = self.inspect(node.address, rows_to_read as usize)?.report.log;
             let entries: Vec<_> = (first..=last)
                 .map(|slot| log.iter().find(|row| row.slot == slot))
@@ -221,7 +223,7 @@ impl Session {
         let rows = nodes
             .iter()
             .zip(Cell::logs(&logs))
-            .map(|(node, log)| (node.address, vec![log, Cell::plain(node.glance.decided)]))
+            .map(|(node, log)| (node.address, vec![log, Cell::plain(node.status().decided)]))
             .collect();
         Some(Table { columns, rows })
     }

@@ -62,6 +62,7 @@ impl Excerpt<'_> {
                 decisions::label(decision.kind).to_owned()
             }
             EventKind::Noted(event) => self.event_label(event, values)?,
+            // Any other record, such as a message, appears as in every sequence diagram.
             _ => return self.common_entry(record, values),
         };
 
@@ -144,7 +145,8 @@ impl Excerpt<'_> {
     /// was in flight.
     ///
     /// For example, c2 sends its write of B before c1 is told that A is written, and B arrives
-    /// after that. Drawn in one row, the write of B would seem to begin after that of A had ended.
+    /// after that. Drawn in one row, the write of B would seem to begin after the write of A had
+    /// ended.
     fn mark_overlapping_writes(&self, entries: &mut [(EventId, DiagramEntry)]) {
         let mut last_response = None;
         let mut last_write: Option<WriteMessage> = None;

@@ -167,7 +167,7 @@ fn last_recovered_slot(trace: &Trace<'_>, promotion: &Record) -> Option<u64> {
         })
 }
 
-/// Describes how a leader was elected. `timeout` is that of the first candidate.
+/// Describes how a leader was elected. `timeout` is the first candidate's timeout.
 fn election_fact(trace: &Trace<'_>, timeout: &Record, promotion: Promotion<'_>) -> Option<Fact> {
     let epoch = promotion.epoch;
     let winner = promotion.record.who?;

@@ -144,8 +144,8 @@ pub(crate) fn cleared(fault: FaultId) -> String {
     format!("the failures also occur without {fault}")
 }
 
-/// Says what a fault has shown: a crash loop, or else the experiment's principle, which holds only
-/// with the default settings, or else the lesson of the fault's class.
+/// Says what a fault has shown. In order of preference: a crash loop, the experiment's principle
+/// (which holds only with the default settings), the lesson of the fault's class.
 fn lesson(run: &Assessment<'_>, walkthrough: &Walkthrough, verdict: Verdict<'_>) -> Option<String> {
     let fault = run.fault()?;
     if let Some(crashes) = crash_loop(run, fault) {

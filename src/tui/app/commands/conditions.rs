@@ -6,7 +6,6 @@
 
 use super::Text;
 use crate::sim::kernel::director::Waiting;
-use crate::talks::Phase;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::lab::{Lab, NO_TOUR};
@@ -250,8 +249,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
 
 /// Requires a talk that is paused at the start of a step, where its question is asked.
 pub(super) fn at_question(context: &Context<'_>) -> Result<(), Text> {
-    let is_at_question =
-        context.presenter.is_some_and(|presenter| presenter.stop.phase == Phase::Begins);
+    let is_at_question = context.presenter.is_some_and(|presenter| presenter.stop.is_step_start());
     require(is_at_question, "No question is open.")
 }
 

@@ -161,8 +161,8 @@ impl Command {
             .map(|definition| definition.command)
     }
 
-    /// Returns the definition. A choice from a menu or the search shares that of the command which
-    /// opens the list.
+    /// Returns the definition. A choice from a menu or the search shares the definition of the
+    /// command that opens the list.
     pub fn definition(self) -> &'static Definition {
         let command = match self {
             Command::Action(Action::Class('1'..='9')) => self,

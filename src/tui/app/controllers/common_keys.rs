@@ -9,7 +9,8 @@
 //! the lab.
 
 use super::{
-    drive_lesson, explanation_jumps, navigate_talk, open_explanation, open_home_selection, what_if,
+    drive_lesson, explanation_jumps, navigate_talk, open_explanation, open_home_selection,
+    talk_experiments, what_if,
 };
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::Board;
@@ -220,11 +221,11 @@ pub(crate) fn open_lab(state: &mut State) {
             drive_lesson::perform(state, Command::OpenLab);
         }
         Front::Exercise(..) => state.say(LAB_CLOSED),
-        Front::Slide(..) => navigate_talk::open_cluster(state),
+        Front::Slide(..) => talk_experiments::open_cluster(state),
         Front::Incident(_) => leave_incident(state),
         Front::Lab(lab) if lab.shows_only_overview() => {
             // This is the lab already. In a talk, go on to the slide's next run.
-            let has_opened_run = navigate_talk::open_next_run(state);
+            let has_opened_run = talk_experiments::open_next_run(state);
             if !has_opened_run {
                 state.say("This is the lab.");
             }

@@ -1,7 +1,7 @@
 //! Jumps from the explanation panel to a moment of the run, and back.
 //!
-//! The moment is either that of the selected sentence, or the *turning point*: the time at which
-//! the failure's probability rose most steeply.
+//! The moment is either the time of the selected sentence, or the *turning point*: the time at
+//! which the failure's probability rose most steeply.
 
 use super::open_explanation::is_open;
 use crate::lab::Seek;

@@ -33,7 +33,9 @@ pub(crate) mod run_spaced_review;
 pub(super) mod short_path;
 #[cfg(test)]
 mod short_path_tests;
+pub(crate) mod talk_experiments;
 mod talk_keys;
+pub(crate) mod talk_votes;
 pub(super) mod try_fix;
 pub(crate) mod what_if;
 

@@ -4,21 +4,24 @@
 //! step (where a question may be asked), or the end of a step. `jump_to` shows a stop at once, and
 //! `play` animates the way there.
 //!
-//! The speaker can also leave the script and experiment with the run in the lab, until `resume`
-//! restores the current stop.
+//! There are two kinds of talk. In a talk of slides, each step is a slide with its own animation.
+//! In a talk without slides, each step plays part of a run in the lab's overview.
+//!
+//! The speaker can also change the run (`talk_experiments`), until `resume` restores the current
+//! stop. `talk_votes` records the audience's answers to a question.
 
+use super::talk_experiments::begin_experiment;
 pub use super::talk_keys::key;
 pub(crate) use super::talk_keys::paste;
+use super::talk_votes::{self, is_vote_prompt_open};
 use crate::lab::Session;
-use crate::talks::{Phase, SavedTalk, TalkPosition, Votes};
-use crate::tui::app::state::{Overlay, State};
+use crate::talks::{SavedTalk, TalkPosition};
+use crate::tui::app::state::State;
 use crate::tui::cast::motion;
 use crate::tui::input::action::{Action, TalkAction};
-use crate::tui::input::command::Command;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::{Presenter, TalkMode};
 
 /// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
@@ -32,7 +35,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
     // If the prompt for vote counts is open, most actions submit it first.
     let keeps_prompt = matches!(action, TalkAction::Blank | TalkAction::Resume | TalkAction::Vote);
     if !keeps_prompt {
-        let may_go_on = submit_counts(state);
+        let may_go_on = talk_votes::submit_counts(state);
         if !may_go_on {
             return;
         }
@@ -47,7 +50,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         TalkAction::Resume => resume(state),
         TalkAction::Vote => {
             if is_at_question(state) && !state.has_overlay() {
-                state.ask(Prompt::text(Ask::Hands));
+                state.ask(Prompt::text(Ask::VOTE_COUNTS));
             }
         }
         TalkAction::Results => {
@@ -56,122 +59,6 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         }
         TalkAction::Experiment => begin_experiment(state),
     }
-}
-
-/// Hands the run over to the speaker.
-fn begin_experiment(state: &mut State) {
-    let Some(presenter) = state.presenter_mut() else { return };
-    presenter.mode = TalkMode::Experiment;
-    let has_slides = presenter.has_slides();
-    if has_slides {
-        presenter.played_us = None;
-    }
-
-    // `cue` holds the times between which the talk plays the run. Lift that limit.
-    if let Some(lab) = &mut state.lab {
-        if has_slides {
-            // A slide's run often has its clock stopped, and then needs the keys of manual mode.
-            lab.cue = None;
-        } else if let Some(bounds) = &mut lab.cue {
-            bounds.until = None;
-        }
-    }
-
-    say_how_to_start_clock(state);
-}
-
-fn is_experimenting(state: &State) -> bool {
-    state.presenter().is_some_and(|presenter| presenter.mode == TalkMode::Experiment)
-}
-
-/// Leaves a slide for the ordinary lab. A script's run opens in manual mode, as it always does.
-fn open_lab(state: &mut State) {
-    perform(state, TalkAction::Experiment);
-    if is_experimenting(state)
-        && let Some(lab) = &mut state.lab
-        && !lab.session().scenario().is_scripted()
-    {
-        lab.leave_slide();
-        state.toast = None;
-        state.after_run_changed();
-    }
-}
-
-/// Like `open_lab`. Of several runs, it opens the first that has a cluster to experiment with.
-pub(crate) fn open_cluster(state: &mut State) {
-    let runs = state.presenter().map(Presenter::runs).unwrap_or_default();
-    let first_cluster = runs.iter().position(|(_, session)| session.scenario().nodes > 1);
-    open_lab(state);
-    open_run_of_slide(state, first_cluster.unwrap_or(0));
-}
-
-/// Opens the next of the slide's runs in the lab. Returns whether the slide has several.
-pub(crate) fn open_next_run(state: &mut State) -> bool {
-    let Some(presenter) = state.presenter() else { return false };
-    let run_count = presenter.runs().len();
-    if run_count == 0 {
-        return false;
-    }
-    let next_index = (presenter.opened_run + 1) % run_count;
-    open_run_of_slide(state, next_index);
-    true
-}
-
-fn open_run_of_slide(state: &mut State, index: usize) {
-    if !is_experimenting(state) {
-        return;
-    }
-    let Some(presenter) = state.presenter_mut() else { return };
-    let Some((title, session)) = presenter.runs().get(index).cloned() else { return };
-
-    presenter.opened_run = index;
-    let mut lab = Lab::new(session, presenter.talk.title.clone());
-    lab.leave_slide();
-    state.open_run(lab);
-
-    let offer = offer_of_next_run(state).unwrap_or_default();
-    state.say(format!("This is the run \"{title}\". {offer}"));
-}
-
-/// Says how to get to the slide's next run, if it has several.
-pub(crate) fn offer_of_next_run(state: &State) -> Option<String> {
-    let presenter = state.presenter()?;
-    let (title, _) = presenter.runs().iter().cycle().nth(presenter.opened_run + 1)?;
-    let key = state.context().hints().name(Command::OpenLab);
-    Some(format!("{key} opens the slide's run \"{title}\"."))
-}
-
-fn say_how_to_start_clock(state: &mut State) {
-    let command = match state.front() {
-        Front::Manual(_) => Command::Manual,
-        Front::Lab(lab) | Front::Incident(lab) if !lab.running => Action::Run.into(),
-        _ => return,
-    };
-    let key = state.context().hints().name(command);
-    if !key.is_empty() {
-        state.say(format!("The clock is stopped. Press {key} to start it."));
-    }
-}
-
-/// Leaves a slide for its run if the speaker uses a command of the lab.
-pub(crate) fn take_over_run(state: &mut State, command: Command) {
-    let is_for_slide = command.is_global()
-        || matches!(
-            command,
-            Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
-        );
-    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
-    if is_for_slide || !has_slides || !is_uncovered(state) {
-        return;
-    }
-
-    if matches!(command, Command::Action(Action::Class(_) | Action::Inject(..))) {
-        open_cluster(state);
-    } else {
-        open_lab(state);
-    }
-    // Drop any hint on what to do next, since the speaker has already given a command.
-    state.toast = None;
 }
 
 /// Advances the slide's animation by `real_us`, but by at most one frame, if it has not ended.
@@ -189,7 +76,7 @@ pub(super) fn unblank(state: &mut State) -> bool {
     std::mem::take(&mut presenter.is_blank)
 }
 
-/// Returns whether the screen shows the talk's scripted run, unchanged by the speaker.
+/// Returns whether the screen shows the run as the talk prepared it, unchanged by the speaker.
 pub(super) fn is_on_script(state: &State) -> bool {
     let Some(presenter) = state.presenter() else { return false };
     let Some(lab) = &state.lab else { return false };
@@ -208,37 +95,7 @@ pub(super) fn is_uncovered(state: &State) -> bool {
 
 /// Returns whether the talk is paused at a question.
 pub(super) fn is_at_question(state: &State) -> bool {
-    is_on_script(state)
-        && state.presenter().is_some_and(|presenter| presenter.stop.phase == Phase::Begins)
-}
-
-/// Returns whether the prompt for entering the audience's vote counts is open.
-pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
-    matches!(state.overlay(), Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
-}
-
-/// Records the audience vote counts typed into the open prompt, and closes the prompt.
-///
-/// If the counts are invalid, shows why and returns `false`. A second call then discards them, so
-/// that a speaker who has only a presentation remote can still move on.
-fn submit_counts(state: &mut State) -> bool {
-    let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = state.overlay()
-    else {
-        return true;
-    };
-    let text = input.value().trim().to_owned();
-    let was_rejected = wrong.is_some();
-
-    let result = if text.is_empty() || was_rejected { Ok(()) } else { record_votes(state, &text) };
-    if let Err(reason) = result {
-        if let Some(Overlay::Prompt(Prompt::Text { wrong: error, .. })) = state.overlay_mut() {
-            *error = Some(format!("{reason}. Press the key again to continue without this vote."));
-        }
-        return false;
-    }
-
-    state.clear_overlay();
-    true
+    is_on_script(state) && state.presenter().is_some_and(|presenter| presenter.stop.is_step_start())
 }
 
 /// Returns to the talk's current step, unless it is already shown.
@@ -280,19 +137,19 @@ fn back(state: &mut State) {
     jump_to(state, previous);
 }
 
-/// Replays the talk's current step. If the speaker has changed or left the scripted run, restores
+/// Replays the talk's current step. If the speaker has changed or left the prepared run, restores
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
     let Some(stop) = state.presenter().map(|presenter| presenter.stop) else { return };
     if is_on_script(state) { play(state, stop) } else { jump_to(state, stop) }
 }
 
-/// Shows the run as it is at a position in the talk, without playing the events that lead there.
+/// Shows a position in the talk at once, without playing the events that lead there.
 pub fn stand(state: &mut State, stop: TalkPosition) {
     jump_to(state, stop);
 }
 
-/// Does the work of `stand`, which is its released name.
+/// Shows the run as it is at `stop`, without playing the events that lead there.
 pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
     let meter = state.app().meter();
     let Some(presenter) = state.presenter_mut() else { return };
@@ -303,7 +160,7 @@ pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
         if !is_reached {
             // A talk that has shown no slide yet has none to stay on, so it closes.
             if presenter.slide.is_none() {
-                state.show = None;
+                state.take_presenter();
             }
             return state.say("Stopped.");
         }
@@ -338,10 +195,9 @@ fn start_slide(state: &mut State, stop: TalkPosition) {
 /// Applies a step's commands and plays its run up to `stop`, in a talk without slides.
 fn play_run(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter_mut() else { return };
-    let step_start = TalkPosition::begins(stop.beat);
-    let end_time = presenter.talk.at(stop);
-    let is_end_of_step = stop.phase == Phase::Stands;
-    let has_playback = is_end_of_step && end_time != presenter.talk.at(step_start);
+    let step_start = TalkPosition::step_start(stop.step_index());
+    let end_time = presenter.talk.time_at(stop);
+    let has_playback = stop.is_step_end() && end_time != presenter.talk.time_at(step_start);
     if !has_playback {
         return jump_to(state, stop);
     }
@@ -349,7 +205,7 @@ fn play_run(state: &mut State, stop: TalkPosition) {
     // Apply the step's own commands. A session schedules a command one microsecond after its clock,
     // hence the `+ 1`.
     let mut session = presenter.run_at(step_start);
-    let commands_until_stop = presenter.talk.done(stop);
+    let commands_until_stop = presenter.talk.commands_until(stop);
     let applied_count = session.commands().len();
     for (due_us, command) in commands_until_stop.into_iter().skip(applied_count) {
         if due_us > session.clock().0 + 1 {
@@ -367,7 +223,7 @@ fn play_run(state: &mut State, stop: TalkPosition) {
 fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: PlaybackBounds) {
     let Some(presenter) = state.presenter_mut() else { return };
     let lab = presenter.go_to(stop, session, bounds);
-    let progress = presenter.kept();
+    let progress = presenter.progress();
 
     // Close any screen that the speaker has opened during an experiment.
     state.close_screens();
@@ -378,16 +234,16 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: Pla
 
 /// Saves the talk's progress, for the speaker notes window and for resuming after the process is
 /// killed.
-fn save_progress(state: &mut State, progress: &SavedTalk) {
-    if let Err(reason) = (state.options.keep_talk)(progress) {
+pub(super) fn save_progress(state: &mut State, progress: &SavedTalk) {
+    let save = state.options.keep_talk;
+    if let Err(reason) = save(progress) {
         state.say(reason);
     }
 }
 
 /// Pauses the run once playback has reached the talk's current position.
 pub(crate) fn pause_if_reached(state: &mut State) {
-    let Some(presenter) = &mut state.show else { return };
-    let Some(lab) = &state.lab else { return };
+    let State { show: Some(presenter), lab: Some(lab), .. } = state else { return };
     let Some(until) = lab.talk_bounds().and_then(|bounds| bounds.until) else { return };
     let session = lab.session();
     if session.clock() < until || session.in_past() {
@@ -403,35 +259,16 @@ pub(crate) fn pause_if_reached(state: &mut State) {
     jump_to(state, stop);
 }
 
-/// Records the audience's vote counts for the talk's current question, parsed from `text`.
-///
-/// # Errors
-/// Returns a message for the user if `text` is invalid.
-pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> {
-    let Some(presenter) = state.presenter_mut() else { return Ok(()) };
-    presenter.count_votes(text)?;
-    let progress = presenter.kept();
-    let is_first_vote = !presenter.votes().is_some_and(Votes::are_both_in);
-
-    state.toast = None;
-    if is_first_vote {
-        state.say(
-            "The first vote is recorded and hidden. Discuss with a neighbour, then vote again.",
-        );
-    }
-    save_progress(state, &progress);
-    Ok(())
-}
-
 /// Executes a pending command from the speaker notes window. Returns whether there was one.
 #[cfg(feature = "terminal")]
 pub(crate) fn run_notes_command(state: &mut State) -> bool {
-    let Some(text) = (state.options.asked)() else { return false };
+    let take_notes_command = state.options.asked;
+    let Some(text) = take_notes_command() else { return false };
     let Some(presenter) = state.presenter() else { return false };
     match crate::tui::talk::notes_window_commands::parse(&text) {
         Some(action) => perform(state, action),
         None if presenter.answer_count() > 0 => {
-            if let Err(reason) = record_votes(state, &text) {
+            if let Err(reason) = talk_votes::record_votes(state, &text) {
                 state.say(reason);
             }
         }
@@ -442,7 +279,7 @@ pub(crate) fn run_notes_command(state: &mut State) -> bool {
 
 /// Ends the talk and saves it as finished, so that it starts from the beginning next time.
 pub(crate) fn leave(state: &mut State) {
-    let Some(presenter) = state.show.take() else { return };
-    let progress = SavedTalk { is_over: true, ..presenter.kept() };
+    let Some(presenter) = state.take_presenter() else { return };
+    let progress = SavedTalk { is_over: true, ..presenter.progress() };
     save_progress(state, &progress);
 }

@@ -3,11 +3,11 @@
 //! `handle_key` dispatches on the kind of prompt:
 //!
 //! - `Variant`: the menu of a failure class's faults, such as the kinds of partition.
-//! - `Text`: a time, a seed, the reason for an answer, or a talk's vote counts (`Ask::Hands`).
+//! - `Text`: a time, a seed, the reason for an answer, or a talk's vote counts.
 //! - `Branch` and `Other`: the lists of the run's branches and of comparisons.
 //! - `Leave`: the confirmation before unsaved work is lost.
 
-use super::{drive_lesson, manual, navigate_talk, what_if};
+use super::{drive_lesson, manual, talk_votes, what_if};
 use crate::lab::Session;
 use crate::lab::what_if::dial::Direction;
 use crate::lessons::Input;
@@ -163,7 +163,7 @@ fn submit(state: &mut State, question: Ask, answer: &str) {
             return drive_lesson::step(state, Input::Reason(answer.to_owned()));
         }
         Ask::Time => go_to_time(state, answer),
-        Ask::Hands => navigate_talk::record_votes(state, answer),
+        Ask::VOTE_COUNTS => talk_votes::record_votes(state, answer),
         Ask::Seed => match answer.parse::<u64>() {
             Ok(seed) => {
                 state.clear_overlay();

@@ -2,11 +2,10 @@
 //!
 //! Many keys have a meaning in both, such as the arrows. The talk generally gets them while it is
 //! *uncovered*: its run is *on script* (unchanged by the speaker), with nothing opened over it. At
-//! a question, digits are the audience's vote counts (`Ask::Hands`), and must not inject faults.
+//! a question, digits are the audience's vote counts, and must not inject faults.
 
-use super::navigate_talk::{
-    is_at_question, is_on_script, is_playing_to_stop, is_uncovered, is_vote_prompt_open,
-};
+use super::navigate_talk::{is_at_question, is_on_script, is_playing_to_stop, is_uncovered};
+use super::talk_votes::is_vote_prompt_open;
 use super::{navigate_talk, prompt_keys};
 use crate::talks::Votes;
 use crate::talks::audience_votes::answer_letter;
@@ -47,7 +46,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// the key was consumed.
 fn handle_key_during_question(state: &mut State, key: Key) -> bool {
     if starts_vote_count(state, key) {
-        state.ask(Prompt::text(Ask::Hands));
+        state.ask(Prompt::text(Ask::VOTE_COUNTS));
         prompt_keys::handle_key(state, key);
         return true;
     }
@@ -78,7 +77,7 @@ pub(crate) fn paste(state: &mut State, text: &str) -> bool {
         && is_at_question(state)
         && Votes::default().count(text, answer_count).is_ok()
     {
-        state.ask(Prompt::text(Ask::Hands));
+        state.ask(Prompt::text(Ask::VOTE_COUNTS));
     }
     if !is_vote_prompt_open(state) {
         return false;

@@ -3,7 +3,7 @@
 //! If a fix is known, the run is replayed with it. Otherwise the explanation panel opens and
 //! searches for one. If there is none, a comparison shows the usual defence against the fault.
 
-use super::{navigate_talk, open_explanation, what_if};
+use super::{open_explanation, talk_experiments, what_if};
 use crate::tui::app::state::State;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
@@ -48,7 +48,7 @@ fn show_defence(state: &mut State) {
     if let Some(defence) = lab.suggested_defence() {
         lab.open_comparison(&defence);
     } else {
-        let offer = navigate_talk::offer_of_next_run(state).unwrap_or_default();
+        let offer = talk_experiments::offer_of_next_run(state).unwrap_or_default();
         state.say(format!("{} {offer}", reason.unwrap_or(NO_FIX)).trim_end());
     }
 }

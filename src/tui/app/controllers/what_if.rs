@@ -7,7 +7,7 @@
 //! An incident (the replay of a real outage) is instead replaced by its changed run. The changed
 //! run keeps the *earlier* one, to which Esc returns.
 
-use super::{navigate_talk, open_explanation, palette_keys};
+use super::{open_explanation, palette_keys, talk_experiments};
 use crate::causes::RunVariant;
 use crate::incidents::Obstacle;
 use crate::lab::what_if::dial::{Dial, Direction};
@@ -169,7 +169,7 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
     state.app_mut().history.add(entry.all);
 
     close_search_and_overlay_beneath(state);
-    navigate_talk::take_over_run(state, Action::Compare.into());
+    talk_experiments::take_over_run(state, Action::Compare.into());
 
     let is_presenting = state.is_presenting();
     let Some(lab) = &mut state.lab else { return };

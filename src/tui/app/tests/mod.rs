@@ -178,7 +178,7 @@ impl<'a> Run<'a> {
         let details =
             Frame::of(&self.state, [(160, 48), (120, 36), (80, 30)][self.tally.moments % 3]);
         super::update(&mut self.state, Action::Details);
-        let stage = self.summary(|summary| summary.narration.map(|told| told.stage));
+        let stage = self.summary(|summary| summary.narration.map(|told| told.progress));
         let run = Assessment::of(self.state.lab.as_ref().expect("an open run").session());
         let [mut on_overview, mut on_details] = [(); 2].map(|()| Contradictions::default());
         claims::check(&run, &self.witness, &mut on_overview);

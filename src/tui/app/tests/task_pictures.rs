@@ -57,7 +57,7 @@ fn told_violation(lab: &Lab) -> Option<Finding> {
     let standing = &session.active_findings();
     let run = RunView { session, scene, standing, faults: &session.faults(), chains: &[] };
     let told = lab.summary(&run).narration?;
-    let Progress::Events(count @ 1..) = told.stage else { return None };
+    let Progress::StepsShown(count @ 1..) = told.progress else { return None };
     match &told.walkthrough.events[count - 1].fact {
         Fact::Violates(finding) => Some((**finding).clone()),
         _ => None,

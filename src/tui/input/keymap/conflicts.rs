@@ -84,7 +84,8 @@ impl Keymap {
 
     /// Finds a key that would be bound to two actions if `changes` were applied.
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<Conflict> {
-        // A default added after the first release is no conflict: `apply_changes` drops it.
+        // A default added after the first release does not count as a conflict: `apply_changes`
+        // drops it.
         let mut taken = self.bindings.clone();
         taken.retain(|binding| {
             is_unchanged(binding.command, changes) && !has_later_default(binding.command)

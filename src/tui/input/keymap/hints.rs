@@ -22,14 +22,14 @@ impl Hints<'_> {
         };
         let in_scope = self.keymap.bindings.iter().filter(move |binding| binding.scope == scope);
 
-        // A command may also have an alias from an earlier release (`Former`), which `current` maps
-        // back to it. List the alias's keys only if the command has no key of its own.
+        // List the command's own keys. If it has none, list the keys of its aliases from earlier
+        // releases. `Command::current` returns the command that an alias refers to.
         let has_own_key = in_scope.clone().any(|binding| binding.command == command);
+        let is_listed = move |bound: Command| {
+            if has_own_key { bound == command } else { bound.current() == command }
+        };
         in_scope
-            .filter(move |binding| {
-                let bound = if has_own_key { binding.command } else { binding.command.current() };
-                bound == command
-            })
+            .filter(move |binding| is_listed(binding.command))
             .map(move |binding| self.keymap.display(binding.key))
     }
 

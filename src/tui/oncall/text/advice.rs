@@ -85,8 +85,8 @@ fn precondition(situation: &Situation, step: Step) -> Option<String> {
     })
 }
 
-/// Says why a step is recommended. A *silent* fault is one with which a node answers nothing, so a
-/// hung process cannot be told from a dead machine.
+/// Says why a step is recommended. A *silent* fault stops a node from responding at all, so a hung
+/// process cannot be told from a dead machine.
 fn reason(situation: &Situation, step: Step) -> String {
     let fault = &situation.faults[step.fault];
     let text = match step.action {

@@ -24,7 +24,8 @@ pub(crate) fn titles(number: CaseNumber, is_exam: bool) -> [String; 4] {
         System::Store => ("a key-value store on five Raft nodes", "Raft store"),
         System::Services => ("users call web, which calls api, which calls db", "web → api → db"),
     };
-    // The exam's titles omit the case number, with which `faultlab oncall --answer` would solve it.
+    // The exam's titles omit the case number, because `faultlab oncall --answer` could use it to
+    // solve the case.
     if is_exam {
         return [long, short, "", ""].map(str::to_owned);
     }

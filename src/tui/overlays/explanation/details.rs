@@ -50,7 +50,7 @@ impl Paragraph {
 
     fn wrap(&self, context: &Context<'_>, width: usize) -> Vec<String> {
         // Replace node ids with display names before wrapping, because a name can be wider.
-        let text = context.theme.tell(&self.text);
+        let text = context.theme.substitute_names(&self.text);
         let Some(gutter) = &self.gutter else { return wrapped(&text, width) };
 
         let indent = GUTTER.max(gutter.len() + 1);

@@ -128,7 +128,7 @@ fn draw_rates(chart: &Chart, exhibit: &Exhibit, canvas: &mut Canvas<'_>) -> Opti
     if let Exhibit::Throughput(node, _) = exhibit
         && has_room_for_title
     {
-        let title = canvas.theme.tell(format!("At {node}, per second"));
+        let title = canvas.theme.substitute_names(format!("At {node}, per second"));
         canvas.put(area.x, area.y, &title, StyleRole::Muted);
         area.y += 1;
         area.height -= 1;

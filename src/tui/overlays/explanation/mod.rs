@@ -146,7 +146,7 @@ fn draw_summary(context: &Context<'_>, lab: &Lab, selected: usize, canvas: &mut 
     for (style, text) in conclusion(context, lab) {
         conclusion_rows.extend(spans::paragraph(
             style,
-            &context.theme.tell(text),
+            &context.theme.substitute_names(text),
             body.width.into(),
         ));
     }

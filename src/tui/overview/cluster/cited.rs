@@ -10,7 +10,7 @@
 
 use crate::lab::Session;
 use crate::narration::walkthrough::{Citation, Served};
-use crate::sim::{Address, NodeSnapshot, ProcessState};
+use crate::sim::{Address, NodeSnapshot};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
@@ -79,7 +79,7 @@ fn describe_involvement(session: &Session, citation: &Citation, node: &NodeSnaps
 /// node is down or has been Byzantine, or if the oracles have no record of the slot or of the node.
 fn has_committed_entry(session: &Session, node: &NodeSnapshot, slot: u64) -> Option<bool> {
     let ground_truth = session.panel().truth();
-    if node.life == ProcessState::Down || !ground_truth.was_never_byzantine(node.address) {
+    if node.is_crashed() || !ground_truth.was_never_byzantine(node.address) {
         return None;
     }
     let committed = ground_truth.logs().get(slot)?.entry;

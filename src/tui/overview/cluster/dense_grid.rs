@@ -132,8 +132,7 @@ impl Squares {
     /// protocols, or if there is no update yet.
     pub fn informed(&self, nodes: &[NodeSnapshot]) -> Option<usize> {
         let newest = self.newest_version.filter(|newest| *newest > 0)?;
-        let is_informed =
-            |node: &&NodeSnapshot| node.life == ProcessState::Up && node.glance.epoch >= newest;
+        let is_informed = |node: &&NodeSnapshot| node.is_running() && node.status().epoch >= newest;
         Some(nodes.iter().filter(is_informed).count())
     }
 
@@ -141,7 +140,7 @@ impl Squares {
     /// decides: a crash or pause, the diagram's mark, the gossip update, a false suspicion, and the
     /// leader.
     pub fn square(&self, node: &NodeSnapshot) -> Square {
-        match node.life {
+        match node.process_state() {
             ProcessState::Down => return Square::new(Category::Crashed, '╳', "crashed"),
             ProcessState::Paused => return Square::new(Category::Paused, '‖', "paused"),
             ProcessState::Up => {}
@@ -170,7 +169,7 @@ impl Squares {
     }
 
     fn leadership_square(&self, node: &NodeSnapshot) -> Square {
-        let status = &node.glance;
+        let status = node.status();
         if Some(node.address) == self.leader {
             Square::new(Category::Prominent, '●', "leader")
         } else if status.role.leads() {
@@ -198,12 +197,12 @@ impl Squares {
 
     /// Returns whether a node has a fault that its state does not show.
     fn has_hidden_fault(&self, node: &NodeSnapshot) -> bool {
-        node.life == ProcessState::Up && self.faulty.contains(&node.address)
+        node.is_running() && self.faulty.contains(&node.address)
     }
 }
 
 fn gossip_square(node: &NodeSnapshot, newest_version: u64) -> Square {
-    let status = &node.glance;
+    let status = node.status();
     // A gossip node reports its version as its epoch. Version 0 means that there is no update yet.
     if newest_version == 0 || status.epoch < newest_version {
         Square::new(Category::Muted, '□', "without the update")
@@ -313,8 +312,9 @@ fn draw_legend(rows: &mut RowAllocator, frame: &mut Frame<'_>) {
 
 /// Draws a diagram's title above the grid, and its caption and rule beneath it.
 fn draw_diagram_text(diagram: &Diagram, rows: &mut RowAllocator, frame: &mut Frame<'_>) {
-    let [title, caption, rule] = [&diagram.title, &diagram.caption, &diagram.rule]
-        .map(|text| wrapped(&frame.options.theme.tell(text.as_str()), rows.remaining.width.into()));
+    let [title, caption, rule] = [&diagram.title, &diagram.caption, &diagram.rule].map(|text| {
+        wrapped(&frame.options.theme.substitute_names(text.as_str()), rows.remaining.width.into())
+    });
     frame.put_lines(rows.top(1), &title, StyleRole::Title);
     if rows.remaining.height >= RULE_MIN_HEIGHT {
         frame.put_lines(rows.bottom(rule.len() as u16), &rule, StyleRole::Muted);

@@ -41,7 +41,7 @@ pub(super) struct KeyRow {
     pub lists_clients: bool,
 }
 
-/// The meaning of the mark with which one kind of message is drawn.
+/// The meaning of the mark that represents one kind of message.
 #[derive(Debug)]
 struct LegendEntry {
     mark: char,
@@ -227,7 +227,7 @@ const fn shows_steps(frame: &Frame<'_>) -> bool {
 
 /// Wraps text to the width of `area`. Returns `None` if it needs more rows than `area` has.
 fn wrap_into(text: &str, area: Rect, frame: &Frame<'_>) -> Option<Vec<String>> {
-    let lines = wrapped(&frame.canvas.theme.tell(text), area.width.into());
+    let lines = wrapped(&frame.canvas.theme.substitute_names(text), area.width.into());
     (lines.len() <= area.height.into()).then_some(lines)
 }
 

@@ -11,7 +11,7 @@ use super::node_box::{BarStyle, draining_bar};
 use crate::english;
 use crate::lab::text::fault_descriptions::names;
 use crate::narration::shots::{Shot, Step};
-use crate::sim::{Address, Instant, ProcessState};
+use crate::sim::{Address, Instant};
 use crate::tui::overview::summary::{RunSummary, request_history};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
@@ -161,7 +161,7 @@ fn missing_quorum(summary: &RunSummary<'_>) -> Option<Spans> {
     if !is_quorum_lost || run.session.facts().decides_once {
         return None;
     }
-    let running = run.scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
+    let running = run.scene.nodes.iter().filter(|node| node.is_running());
     let voters: Vec<Address> =
         running.map(|node| node.address).filter(|node| voting.voters.contains(node)).collect();
     Some(waits_for(&voters, &format!("a quorum of {}", voting.needed)))

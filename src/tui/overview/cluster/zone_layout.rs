@@ -116,7 +116,7 @@ fn zone_height(zone: &Zone, box_width: u16, cell: Size) -> u16 {
 }
 
 /// Lists the places for a zone's `count` nodes, centred in its box, as far as they fit. The first
-/// row is where that of the largest zone would be.
+/// row is where the largest zone's first row would be.
 pub(super) fn node_slots(
     zone_box: Rect,
     cell: Size,

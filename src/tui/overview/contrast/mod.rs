@@ -167,7 +167,7 @@ impl Side {
             if wrapped(&caption, area.width.into()).len() < usize::from(CAPTION_ROWS) {
                 area.height -= 1;
             } else {
-                rows.top(1);
+                rows.skip_top_row();
             }
         }
         canvas.paragraph(area, StyleRole::Text, &caption);

@@ -74,7 +74,7 @@ pub(super) fn has_long_status_message(
     width: u16,
 ) -> bool {
     let message = controls.status_message();
-    message.is_some_and(|message| options.theme.tell(message).width() > width.into())
+    message.is_some_and(|message| options.theme.substitute_names(message).width() > width.into())
 }
 
 /// Draws a suggestion's keys and prompt. A click anywhere on them presses all the keys in order.

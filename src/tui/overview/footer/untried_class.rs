@@ -112,7 +112,7 @@ fn special_prompt(digit: char, summary: &RunSummary<'_>) -> Option<&'static str>
 fn target_name(target: &Target, summary: &RunSummary<'_>) -> String {
     let leaders = summary.leaders();
     if let Some(leader) = leaders.iter().find(|leader| *target == Target::Node(leader.address)) {
-        format!("the {}", summary.view().words().role(leader.glance.role))
+        format!("the {}", summary.view().terminology().role(leader.status().role))
     } else if *target == Target::Leader && leaders.is_empty() {
         "a node".to_owned()
     } else {

@@ -44,17 +44,18 @@ impl ExtraText {
         width: usize,
         height: usize,
     ) -> Spans {
-        // `tell` replaces addresses with display names, which changes the width, so it comes before
-        // wrapping.
-        let explanation = explanation.each_ref().map(|text| theme.tell(text).into_owned());
-        let topic = wrap_text(StyleRole::Accent, &theme.tell(&self.topic), width);
+        // `substitute_names` replaces addresses with display names, which changes the width, so it
+        // comes before wrapping.
+        let explanation =
+            explanation.each_ref().map(|text| theme.substitute_names(text).into_owned());
+        let topic = wrap_text(StyleRole::Accent, &theme.substitute_names(&self.topic), width);
         let Some(earlier_steps) = &self.earlier_steps else {
             return wrap_above_topic(&explanation, topic, width, height);
         };
 
         let mut lines = wrap_explanation(&explanation, width, height);
         for step in earlier_steps.iter().rev() {
-            let step_lines = wrap_text(StyleRole::Muted, &theme.tell(step), width);
+            let step_lines = wrap_text(StyleRole::Muted, &theme.substitute_names(step), width);
             if lines.len() + step_lines.len() > height {
                 break;
             }

@@ -13,7 +13,7 @@ use crate::lab::trace_queries::topics;
 use crate::narration::shots::{Report, Shot, Topic, TurningPointKind};
 use crate::oracles::Finding;
 use crate::sim::event_and_timer_text::{short_serial, timer_title};
-use crate::sim::{Address, Op, Outcome, ProcessState};
+use crate::sim::{Address, Op, Outcome};
 use crate::tui::overview::focus::{Focus, Narration};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;
@@ -74,7 +74,7 @@ fn describe_report(summary: &RunSummary<'_>, shot: &Shot, report: &Report) -> Op
             format!("{name}: {nodes} timed out waiting for {awaited}")
         }
         TurningPointKind::Leads(role, epoch) => {
-            let terminology = summary.view().words();
+            let terminology = summary.view().terminology();
             let role_name = terminology.role(role);
             let epoch_name = terminology.epoch(epoch);
             if epoch_name.is_empty() {
@@ -173,7 +173,8 @@ fn contradicts_headline(summary: &RunSummary<'_>, turn: TurningPointKind) -> boo
     is_failing || Headline::shown(summary).ink == StyleRole::Failure
 }
 
-/// Returns whether every running node has the followed update, or `None` if the topic is no update.
+/// Returns whether every running node has the followed update, or `None` if the topic is not an
+/// update.
 pub(super) fn has_spread(summary: &RunSummary<'_>) -> Option<bool> {
     let shot = summary.shot()?;
     let Topic::Update { .. } = shot.topic() else { return None };
@@ -181,8 +182,7 @@ pub(super) fn has_spread(summary: &RunSummary<'_>) -> Option<bool> {
     let scene = summary.scene();
     let is_partitioned = scene.links.iter().any(|link| link.cut);
 
-    let mut running =
-        scene.nodes.iter().zip(&curve.marks).filter(|(node, _)| node.life == ProcessState::Up);
+    let mut running = scene.nodes.iter().zip(&curve.marks).filter(|(node, _)| node.is_running());
     Some(running.all(|(node, mark)| {
         // The diagram mutes the mark of a node that has an older value.
         let is_up_to_date = mark.is_some_and(|mark| mark.tone != Tone::Muted);

@@ -24,7 +24,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the replacement for the `usual` headline, if there is a walkthrough.
 pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Headline> {
-    let Narration { walkthrough, stage } = summary.narration?;
+    let Narration { walkthrough, progress } = summary.narration?;
     let assessment = &summary.assessment;
     let mut headline = usual.clone();
     // While the old leader is still down, say FAILOVER. RECOVERED would suggest that it has
@@ -33,12 +33,12 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
         "FAILOVER".clone_into(&mut headline.word);
     }
 
-    match *stage {
+    match *progress {
         Progress::Waiting if is_only_degraded(assessment) => {
             "DEGRADED".clone_into(&mut headline.word);
         }
         Progress::Waiting => {}
-        Progress::Events(shown_count) => {
+        Progress::StepsShown(shown_count) => {
             let latest_step = numbered_steps(summary, walkthrough, shown_count).pop();
             let sentence = latest_step.unwrap_or_else(|| describe_change(summary, walkthrough));
             headline.says = [sentence, String::new()];
@@ -46,7 +46,7 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
                 headline.set_word(StyledWord { text, style: StyleRole::Active });
             }
         }
-        Progress::Verdict | Progress::Past => {
+        Progress::Verdict | Progress::Finished => {
             let verdict = Verdict::of(assessment, None)?;
             headline.says = verdict_sentences(summary, walkthrough, verdict);
             if let Some(word) = verdict_word(assessment, verdict) {
@@ -58,14 +58,14 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
 }
 
 /// Lists the steps before the headline's own sentence, which stay for as long as there is room.
-/// Returns `None` if the headline is not that of a walkthrough.
+/// Returns `None` if the headline does not belong to a walkthrough.
 pub(in crate::tui::overview) fn earlier_steps(summary: &RunSummary<'_>) -> Option<Vec<String>> {
-    let Narration { walkthrough, stage } = summary.narration?;
-    let count = match *stage {
+    let Narration { walkthrough, progress } = summary.narration?;
+    let count = match *progress {
         Progress::Waiting => return None,
-        Progress::Events(shown_count) => shown_count.saturating_sub(1),
+        Progress::StepsShown(shown_count) => shown_count.saturating_sub(1),
         Progress::Verdict => walkthrough.events.len(),
-        Progress::Past => 0,
+        Progress::Finished => 0,
     };
     Some(numbered_steps(summary, walkthrough, count))
 }

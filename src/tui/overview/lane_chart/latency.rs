@@ -76,7 +76,7 @@ fn draw_bars(
 }
 
 /// Marks each column in which a request failed. The assessment only counts failures since a given
-/// time, so a column has one if its count is higher than that of the next column.
+/// time, so a column has one if its count is higher than the next column's count.
 fn draw_failures(assessment: &Assessment<'_>, y: u16, painter: &mut Painter<'_>) {
     let plot = painter.plot;
     for column in 0..plot.width {

@@ -114,7 +114,7 @@ impl ColumnWidths {
     }
 
     /// Makes room for a rare long label, at the cost of the plot. A chart that is too narrow for
-    /// notes, such as that of a compared run, has nothing to spare.
+    /// notes, such as a compared run's chart, has nothing to spare.
     fn widen_labels(&mut self, groups: &[Vec<Row>; 3]) {
         let rows = groups.iter().flatten();
         let shortest_labels = rows.map(|row| row.labels.last().map_or(0, String::len));
@@ -223,7 +223,7 @@ impl<'a> Painter<'a> {
     }
 
     fn draw_row(&mut self, row: &Row, y: u16, style: StyleRole) {
-        let labels = row.labels.iter().map(|label| self.canvas.theme.tell(label));
+        let labels = row.labels.iter().map(|label| self.canvas.theme.substitute_names(label));
         let label = first_fit(labels, self.labels.width.into());
         self.canvas.put(self.labels.x, y, &label, style);
 

@@ -345,12 +345,12 @@ impl Figure<'_> {
             }
             Picture::Alarms => {
                 self.draw_alarms(summary, options, &mut rows, buf);
-                rows.top(1);
+                rows.skip_top_row();
             }
             Picture::Queues => {
                 let queues_area = rows.top(cluster_height);
                 queue_length_bars::draw(summary, self.target, options, queues_area, buf, hits);
-                rows.top(1);
+                rows.skip_top_row();
             }
             Picture::Latency => {
                 // Leave room for a blank row and the cluster if the chart still gets more than its
@@ -359,7 +359,7 @@ impl Figure<'_> {
                 let height =
                     if fits_cluster { area.height - cluster_height - 1 } else { area.height };
                 self.draw_latency(summary, options, rows.top(height.min(LATENCY_HEIGHT_MAX)), buf);
-                rows.top(1);
+                rows.skip_top_row();
             }
             _ => {}
         }
@@ -408,7 +408,7 @@ impl Figure<'_> {
         // Fill the remaining rows with a latency chart, unless the picture above already is one.
         let wants_latency = self.picture != Picture::Latency && run.scene.clients > 0;
         if wants_latency && rows.remaining.height > LATENCY_HEIGHT_MIN + 2 {
-            rows.top(1);
+            rows.skip_top_row();
             self.draw_latency(summary, options, rows.remaining, buf);
         }
     }

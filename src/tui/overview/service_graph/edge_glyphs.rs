@@ -63,7 +63,7 @@ pub(super) fn glyphs<'a>(
     let mut arrowheads = Vec::new();
     for (route, emphasis) in routes {
         add_strokes(&mut strokes, route, emphasis);
-        // A route always ends with a horizontal run, whose direction is that of the arrowhead.
+        // A route always ends with a horizontal run, and the arrowhead points the same way.
         if let [.., (last_corner_x, _), (x, y)] = route.path[..] {
             let arrowhead = if last_corner_x < x { '►' } else { '◄' };
             arrowheads.push(((x, y), (arrowhead, emphasis)));

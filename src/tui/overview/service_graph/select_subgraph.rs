@@ -155,7 +155,7 @@ impl<'a> Subgraph<'a> {
     /// Places the services in the largest shapes that fit. The hub is the last to lose its box.
     fn place_star(&self, hub: usize, area: Rect) -> Option<PlacedSubgraph<'a>> {
         let hub_box = Shape::Box(area.height.clamp(BOX_HEIGHT_MIN, HUB_HEIGHT_MAX));
-        // The shape of the hub and that of the other services, largest first.
+        // Pairs of shapes for the hub and for the other services, largest first.
         let shapes = [
             (hub_box, Shape::Box(BOX_HEIGHT_MIN)),
             (hub_box, Shape::TwoLines),

@@ -69,7 +69,7 @@ impl Instance {
     ) -> Instance {
         // The instances of a traffic source are clients, which have no process state.
         let node = if address.is_node() { run.scene.nodes.get(address.index()) } else { None };
-        let process = node.map(|node| node.life);
+        let process = node.map(|node| node.process_state());
         let phase = flow.instance(address).phase;
         // If several statuses apply, the first is shown.
         let status = if process == Some(ProcessState::Down) {

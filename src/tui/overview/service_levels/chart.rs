@@ -74,7 +74,7 @@ struct TimeScale {
 }
 
 impl TimeScale {
-    /// Chooses the shortest buckets with which the whole run fits in the columns. A short run gets
+    /// Chooses the shortest buckets that let the whole run fit in the columns. A short run gets
     /// wide bars. If the run is too long even for the longest buckets, the oldest ones scroll out
     /// on the left.
     fn new(now: Instant, until: Span, width: u16) -> TimeScale {

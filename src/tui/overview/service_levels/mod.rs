@@ -75,7 +75,7 @@ pub(super) fn draw(
         let mut rows = RowAllocator { remaining: below_slos };
         if below_slos.height > CHART_ROWS {
             // Leave a blank row above the chart.
-            rows.top(1);
+            rows.skip_top_row();
         }
         rows.remaining
     };
@@ -114,7 +114,7 @@ fn draw_slos(levels: &Levels, area: Rect, chart_rows: u16, canvas: &mut Canvas<'
     rows.remaining
 }
 
-/// The overall status of the SLOs, which is that of the worst.
+/// The overall status of the SLOs, which is the status of the worst SLO.
 struct SloStatus {
     style: StyleRole,
     /// The status, followed by the objective if that is not met.

@@ -77,7 +77,8 @@ impl Equivocation {
     }
 }
 
-/// Returns whether a node has another value than that of `newest`, and all the values have names.
+/// Returns whether a node has a value that differs from the value in `newest`, and all the values
+/// have names.
 fn is_showable_conflict(session: &Session, receipts: &Receipts<'_>, newest: Receipt<'_>) -> bool {
     receipts.values().any(|receipt| receipt.fingerprint() != newest.fingerprint())
         && receipts.values().all(|receipt| receipt.value_name(session).is_some())

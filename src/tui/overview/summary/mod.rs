@@ -27,9 +27,7 @@ use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::Citation;
 use crate::oracles::{Finding, History};
-use crate::sim::{
-    Address, FaultId, Instant, NodeSnapshot, ProcessState, Role, Span, WorldSnapshot,
-};
+use crate::sim::{Address, FaultId, Instant, NodeSnapshot, Role, Span, WorldSnapshot};
 use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
@@ -269,15 +267,16 @@ impl<'a> RunSummary<'a> {
     pub(super) fn current_leader(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let first = *leaders.first()?;
-        let has_rival = leaders.get(1).is_some_and(|next| next.glance.epoch >= first.glance.epoch);
-        let must_be_sole_leader = first.glance.role.is_leader_or_primary();
+        let has_rival =
+            leaders.get(1).is_some_and(|next| next.status().epoch >= first.status().epoch);
+        let must_be_sole_leader = first.status().role.is_leader_or_primary();
         if has_rival && must_be_sole_leader { None } else { Some(first) }
     }
 
     /// Returns the running candidate or pre-candidate with the highest epoch.
     pub fn candidate(&self) -> Option<&'a NodeSnapshot> {
         let candidates = self.scene().nodes.iter().filter(|node| is_running_candidate(node));
-        candidates.max_by_key(|node| node.glance.epoch)
+        candidates.max_by_key(|node| node.status().epoch)
     }
 
     /// Describes the share of client requests that failed lately. Returns `None` if all succeeded
@@ -314,7 +313,7 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
     pub fn up(&self) -> usize {
-        let nodes = self.scene().nodes.iter().filter(|node| node.life != ProcessState::Down);
+        let nodes = self.scene().nodes.iter().filter(|node| !node.is_crashed());
         nodes.filter(|node| phase(self.view(), node) == Phase::Running).count()
     }
 
@@ -347,8 +346,7 @@ fn first_suspicion(fault: &AssessedFault) -> Option<(Instant, Address, Address)>
 }
 
 fn is_running_candidate(node: &NodeSnapshot) -> bool {
-    node.life == ProcessState::Up
-        && matches!(node.glance.role, Role::Candidate | Role::PreCandidate)
+    node.is_running() && matches!(node.status().role, Role::Candidate | Role::PreCandidate)
 }
 
 impl<'a> ShownFault<'a> {

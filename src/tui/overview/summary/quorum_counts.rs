@@ -2,7 +2,7 @@
 
 use super::{RunSummary, is_running_candidate};
 use crate::lab::scenario::facts::TimerPurpose;
-use crate::sim::{Address, EventKind, NodeSnapshot, ProcessState, ProtocolEvent, Role, Span};
+use crate::sim::{Address, EventKind, NodeSnapshot, ProtocolEvent, Role, Span};
 use crate::tui::views::RECORDS_READ_MAX;
 
 /// Maximum cluster size for which the overview looks up the next election timeout.
@@ -37,8 +37,8 @@ pub struct Copies {
 
 /// Counts the votes of the candidate that is closest to winning the highest term.
 pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
-    let epoch = summary.candidate()?.glance.epoch;
-    let rivals = summary.scene().nodes.iter().filter(|node| node.glance.epoch == epoch);
+    let epoch = summary.candidate()?.status().epoch;
+    let rivals = summary.scene().nodes.iter().filter(|node| node.status().epoch == epoch);
     let counted = rivals.filter_map(|node| votes_for(summary, node)).take(CANDIDATES_MAX);
     counted.max_by_key(|votes| votes.have)
 }
@@ -78,16 +78,15 @@ pub fn copies(summary: &RunSummary<'_>) -> Option<Copies> {
         return None;
     }
     let leader = *summary.leaders().first()?;
-    let is_sole_leader = leader.glance.role.is_leader_or_primary();
-    let log_length = leader.glance.length;
+    let is_sole_leader = leader.status().role.is_leader_or_primary();
+    let log_length = leader.status().length;
     if !is_sole_leader || log_length == 0 {
         return None;
     }
 
     let voting = summary.assessment.cluster.voting.as_ref()?;
     let voters = summary.scene().nodes.iter().filter(|node| voting.voters.contains(&node.address));
-    let replicas =
-        voters.filter(|node| node.glance.length >= log_length && node.life != ProcessState::Down);
+    let replicas = voters.filter(|node| node.status().length >= log_length && !node.is_crashed());
     Some(Copies { have: replicas.count(), need: voting.needed, all: voting.voters.len() })
 }
 
@@ -100,7 +99,7 @@ pub fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
     nodes
         .iter()
         // Non-voting members do not start elections.
-        .filter(|node| node.life == ProcessState::Up && node.glance.role != Role::Listener)
+        .filter(|node| node.is_running() && node.status().role != Role::Listener)
         .filter_map(|node| Some((node.address, time_to_election(summary, node.address)?)))
         .min_by_key(|(_, time_left)| *time_left)
 }

@@ -57,32 +57,32 @@ pub fn draw(
     footer::draw_key_hints(controls, options, rows.bottom(1), buf);
     footer::draw_notice(controls.status_message(), options, &mut rows, buf);
 
-    // A bare `rows.top(1)` or `rows.bottom(1)` leaves a blank row.
     match page {
         Page::Title(title, definitions) => {
-            rows.top(1);
+            rows.skip_top_row();
             draw_big_title(title, options, &mut rows, buf);
-            rows.top(1);
+            rows.skip_top_row();
             draw_text(card, options, &mut rows, buf);
-            rows.top(1);
+            rows.skip_top_row();
             draw_table(definitions, options, &mut rows, buf);
         }
+        // A question, above the diagram of the cluster or the services.
         Page::Asks => {
             let summary = RunSummary::read(run);
             header::draw(&summary, options, controls, rows.top(1), buf);
-            rows.top(1);
+            rows.skip_top_row();
             draw_text(card, options, &mut rows, buf);
-            rows.top(1);
-            rows.bottom(1);
+            rows.skip_top_row();
+            rows.skip_bottom_row();
             draw_topology(&summary, options, None, rows.remaining, buf, hits);
         }
         Page::Votes(votes) => vote_chart::draw(card, votes, options, &mut rows, buf),
         Page::Table(runs, note) => {
-            rows.top(1);
+            rows.skip_top_row();
             draw_table(runs, options, &mut rows, buf);
-            rows.top(1);
+            rows.skip_top_row();
             draw_text(card, options, &mut rows, buf);
-            rows.top(1);
+            rows.skip_top_row();
             draw_table(&[vec![(StyleRole::Text, note.clone())]], options, &mut rows, buf);
         }
     }
@@ -96,7 +96,7 @@ fn draw_text(card: &Card, options: &ViewOptions<'_>, rows: &mut RowAllocator, bu
     let first_answer = lines.len() - card.answer_rows(width).len();
     for (index, line) in lines.iter().enumerate() {
         if index == first_answer && index > 0 {
-            rows.top(1);
+            rows.skip_top_row();
         }
         draw_row(line, options, rows.top(1), buf);
     }
@@ -161,7 +161,7 @@ fn draw_table(table: &[Row], options: &ViewOptions<'_>, rows: &mut RowAllocator,
     let widths: Vec<u16> = (0..column_count).map(|column| column_width(table, column)).collect();
     for row in table {
         let Some(((last_style, last_text), leading_cells)) = row.split_last() else {
-            rows.top(1);
+            rows.skip_top_row();
             continue;
         };
 

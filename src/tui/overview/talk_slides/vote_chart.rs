@@ -82,7 +82,7 @@ pub(super) fn draw(
     for (answer, label) in labels.iter().enumerate() {
         // Separate the answers with a blank row if one is spare.
         if rows_per_answer > bar_height {
-            rows.top(1);
+            rows.skip_top_row();
         }
         for row in label {
             draw_row(row, options, rows.top(1), buf);

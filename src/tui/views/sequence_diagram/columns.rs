@@ -143,7 +143,7 @@ fn min_spacing(snapshot: &WorldSnapshot, theme: &Theme) -> u16 {
     let widths = snapshot
         .nodes
         .iter()
-        .map(|node| theme.tell(node.address.to_string()).width() as u16 + NAME_GAP);
+        .map(|node| theme.substitute_names(node.address.to_string()).width() as u16 + NAME_GAP);
     widths.max().unwrap_or(0).clamp(SPACING_SHORT_NAMES, SPACING_LONG_NAMES)
 }
 

@@ -106,7 +106,8 @@ impl Margins<'_, '_> {
                 Caption { style: annotation.style, wordings: annotation.captions.clone() }
             }
         };
-        let wordings = caption.wordings.iter().map(|wording| self.canvas.theme.tell(wording));
+        let wordings =
+            caption.wordings.iter().map(|wording| self.canvas.theme.substitute_names(wording));
         let text = styled_row::first_fit(wordings, area.right().saturating_sub(x).into());
         self.canvas.put(x, area.y, &text, caption.style);
     }

@@ -158,7 +158,7 @@ impl<'a> TraceWindow<'a> {
             until: EventId(until),
             ends_at_present: until == next,
             snapshot: run.scene,
-            terminology: run.words(),
+            terminology: run.terminology(),
             latency: session.scenario().network.longest_latency(),
             quorum: session.quorum(run.scene),
             annotations: annotations(run, EventId(first), EventId(until)),

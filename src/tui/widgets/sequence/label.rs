@@ -1,7 +1,7 @@
 //! Places and draws the label of a message in a sequence diagram.
 //!
-//! A label goes on its arrow if it fits, or else beside the arrow, or else on a line of its own
-//! above it. It is never clipped, so that a message always has the same name.
+//! A label goes in the first place that fits: on its arrow, beside the arrow, or on a line of its
+//! own above it. It is never clipped, so that a message always has the same name.
 //!
 //! ```text
 //! on the arrow      beside it          above it

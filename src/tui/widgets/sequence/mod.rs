@@ -411,7 +411,7 @@ const fn ascii(glyph: char) -> char {
 
 /// Returns the width of text as it is drawn, with node IDs replaced by their display names.
 fn width(text: &str, canvas: &Canvas<'_>) -> u16 {
-    canvas.theme.tell(text).width().min(1_000) as u16
+    canvas.theme.substitute_names(text).width().min(1_000) as u16
 }
 
 /// Puts a separator between two texts, unless one is empty.

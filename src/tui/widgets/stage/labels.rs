@@ -234,7 +234,7 @@ fn with_margins(place: Rect) -> impl Iterator<Item = Position> {
 }
 
 fn width(label: &str, canvas: &Canvas<'_>) -> u16 {
-    canvas.theme.tell(label).width().clamp(1, 1_000) as u16
+    canvas.theme.substitute_names(label).width().clamp(1, 1_000) as u16
 }
 
 /// Writes a label, and reserves its cells and margins.

@@ -151,7 +151,7 @@ fn widened(frame: Rect, margin: Margin, obstacles: &[Rect]) -> Rect {
         (Direction::Right, margin.horizontal),
         (Direction::Left, margin.horizontal),
     ] {
-        // A card that the fence already touches is no reason to keep the other sides tight.
+        // A card that the fence already touches does not keep the fence's other sides tight.
         let untouched: Vec<&Rect> =
             obstacles.iter().filter(|obstacle| !obstacle.intersects(grown)).collect();
         // Take the largest growth that could be almost doubled without meeting an obstacle. That

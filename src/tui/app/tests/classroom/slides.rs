@@ -35,7 +35,8 @@ fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
             let first = lecturer.session().clone();
             lecturer.press("F");
             let show = lecturer.0.show.as_ref().expect("a talk");
-            let shown = show.runs().get(show.opened_run).map_or(&first, |(_, session)| session);
+            let shown =
+                show.runs_if_several().get(show.opened_run).map_or(&first, |(_, session)| session);
             // A message that the slide holds back arrives when the clock starts.
             let is_settled = shown.waiting().is_empty();
             let before = nodes(shown);

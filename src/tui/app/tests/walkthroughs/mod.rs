@@ -92,7 +92,7 @@ impl Run<'_> {
             }
             let Some(narration) = summary.narration else { return };
             let walkthrough = &narration.walkthrough;
-            if narration.stage == Progress::Events(telling.steps.len() + 1) {
+            if narration.progress == Progress::StepsShown(telling.steps.len() + 1) {
                 let event = &walkthrough.events[telling.steps.len()];
                 let sentence = wording::sentence(session, event);
                 if !steps::is_true(session, walkthrough, event) {

@@ -86,8 +86,9 @@ pub(super) struct Split {
     pub diagram: Rect,
 }
 
-/// Puts the diagram beside the cluster, or else beneath it, or else beside it without its optional
-/// columns. The result does not depend on the caption, so that the cluster stays in place.
+/// Puts the diagram in the first place that fits: beside the cluster, beneath it, or beside it
+/// without its optional columns. The result does not depend on the caption, so that the cluster
+/// stays in place.
 pub(super) fn arrange(diagram: &Diagram, nodes: usize, area: Rect) -> Option<Split> {
     let widths = Widths::of(diagram, area);
     // The diagram may take what the narrowest ring and one blank column leave.
@@ -174,7 +175,7 @@ pub(super) fn draw(diagram: &Diagram, mode: Mode, area: Rect, frame: &mut Frame<
         frame.put_lines(rows.top(text.rule.len() as u16), &text.rule, StyleRole::Muted);
     }
     if caption_rows > 0 || layout.has_rule {
-        rows.top(1);
+        rows.skip_top_row();
     }
     rows.remaining
 }
@@ -202,7 +203,7 @@ struct Text {
 }
 
 fn wrap(text: &str, width: u16, frame: &Frame<'_>) -> Vec<String> {
-    let mut lines = wrapped(&frame.canvas.theme.tell(text), width.into());
+    let mut lines = wrapped(&frame.canvas.theme.substitute_names(text), width.into());
     lines.retain(|line| !line.is_empty());
     lines
 }

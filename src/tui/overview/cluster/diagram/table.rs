@@ -13,7 +13,7 @@ use super::super::Frame;
 use super::{HeightRange, Mode, USUAL_WIDTH, style};
 use crate::english;
 use crate::lab::session::diagram::{Cell, LogSlot, SlotStatus, Table};
-use crate::sim::{NodeSnapshot, ProcessState};
+use crate::sim::NodeSnapshot;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::styled_row::padded;
@@ -70,7 +70,7 @@ pub(in super::super) fn draw(table: &Table, mode: Mode, area: Rect, frame: &mut 
             frame.add_hit(row, *address);
         }
         if has_blank_rows {
-            rows.top(1);
+            rows.skip_top_row();
         }
     }
 }
@@ -92,7 +92,7 @@ fn draw_row(
     for (cell, place) in cells.iter().zip(&layout.columns) {
         let Some(place) = place else { continue };
         let mut text = line(cell);
-        if node.life == ProcessState::Down {
+        if node.is_crashed() {
             for (style, _) in &mut text {
                 *style = StyleRole::Muted;
             }

@@ -10,14 +10,14 @@
 //! terms.
 //!
 //! A *card* is a node's box in the picture of a cluster, and `room` is the number of columns for a
-//! line. `node.glance` is the status that the node reports: `length` counts its entries, `decided`
-//! counts the committed ones, and `epoch` is its term.
+//! line. In the status that the node reports, `length` counts its entries, `decided` counts the
+//! committed ones, and `epoch` is its term.
 
 use itertools::Itertools;
 use unicode_width::UnicodeWidthStr;
 
 use super::{NodeCards, first_fitting, right_aligned};
-use crate::sim::{LogRow, NodeSnapshot, ProcessState};
+use crate::sim::{LogRow, NodeSnapshot};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -31,41 +31,41 @@ const TERMS_MIN_WIDTH: usize = 21;
 /// Returns the length of a node's log, without a stale leader's uncommitted entries. A leader of an
 /// old term can go on appending, but only what it has committed is sure to last.
 pub(super) fn effective_length(node: &NodeSnapshot, leader: Option<&NodeSnapshot>) -> u64 {
-    let status = node.glance;
+    let status = node.status();
     let is_stale = claims_sole_leadership(node)
-        && leader.is_some_and(|leader| leader.glance.epoch > status.epoch);
+        && leader.is_some_and(|leader| leader.status().epoch > status.epoch);
     if is_stale { status.decided } else { status.length }
 }
 
-/// Returns the length of the current leader's log, which the others will copy. Without one, it is
-/// that of the longest log, not counting what rival leaders have yet to commit.
+/// Returns the length of the current leader's log, which the others will copy. Without a leader,
+/// returns the length of the longest log, not counting what rival leaders have yet to commit.
 pub(super) fn reference_length(nodes: &[NodeSnapshot], leader: Option<&NodeSnapshot>) -> u64 {
     if let Some(leader) = leader
         && claims_sole_leadership(leader)
     {
-        return leader.glance.length;
+        return leader.status().length;
     }
     let lengths = nodes.iter().map(|node| {
-        let is_rival = node.life == ProcessState::Up && claims_sole_leadership(node);
-        if is_rival { node.glance.decided } else { node.glance.length }
+        let is_rival = node.is_running() && claims_sole_leadership(node);
+        if is_rival { node.status().decided } else { node.status().length }
     });
     lengths.max().unwrap_or(0)
 }
 
 /// Returns whether a node has a role that only one node may have at a time.
 const fn claims_sole_leadership(node: &NodeSnapshot) -> bool {
-    node.glance.role.is_leader_or_primary()
+    node.status().role.is_leader_or_primary()
 }
 
 impl NodeCards<'_> {
     /// Returns one line about a node's log, or about its counter if the protocol has no log.
     pub(super) fn log_line(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        // The protocol's word for `glance.length`. It is empty if there is nothing to show.
-        let name = self.run.words().length;
+        // The protocol's word for the status's `length`. It is empty if there is nothing to show.
+        let name = self.run.terminology().length;
         if name.is_empty() {
             return None;
         }
-        let length = node.glance.length;
+        let length = node.status().length;
         let length_text = length.to_string();
         let mut line = vec![(StyleRole::Muted, format!("{name} "))];
         if !self.run.session.facts().replicates_log {
@@ -92,7 +92,7 @@ impl NodeCards<'_> {
             line.push(if index > length {
                 (StyleRole::Border, "·".to_owned())
             } else {
-                entry_glyph(node, index <= node.glance.decided)
+                entry_glyph(node, index <= node.status().decided)
             });
         }
         line.push(right_aligned(&line, &length_text, room, length_style(node, behind))?);
@@ -103,7 +103,7 @@ impl NodeCards<'_> {
     /// term. Returns `None` if they do not fit, or if there is only one term.
     pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Spans; 2]> {
         let session = self.run.session;
-        let length = node.glance.length;
+        let length = node.status().length;
         let has_stale_entries = effective_length(node, self.leader) != length;
         if room < TERMS_MIN_WIDTH || has_stale_entries || !session.facts().replicates_log {
             return None;
@@ -119,7 +119,7 @@ impl NodeCards<'_> {
             return None;
         }
 
-        let mut terms = vec![(StyleRole::Muted, format!("{} ", self.run.words().epoch))];
+        let mut terms = vec![(StyleRole::Muted, format!("{} ", self.run.terminology().epoch))];
         let mut log = vec![(StyleRole::Muted, format!("{:1$}", "log", width(&terms)))];
         for term_entries in entries.chunk_by(|entry, next| entry.epoch == next.epoch) {
             let bracket = term_bracket(term_entries);
@@ -148,9 +148,9 @@ fn far_behind_line(node: &NodeSnapshot, behind: u64, room: usize) -> Option<Span
     let wordings = [
         format!("log {behind} entries behind"),
         format!("log {behind} behind"),
-        format!("log {}", node.glance.length),
+        format!("log {}", node.status().length),
     ];
-    let style = if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
+    let style = if node.is_running() { StyleRole::Error } else { StyleRole::Muted };
     first_fitting(&wordings.each_ref().map(String::as_str), room, style)
 }
 
@@ -158,13 +158,13 @@ fn entry_glyph(node: &NodeSnapshot, is_committed: bool) -> (StyleRole, String) {
     if !is_committed {
         return (StyleRole::Text, "□".to_owned());
     }
-    let style = if node.life == ProcessState::Up { StyleRole::Leader } else { StyleRole::Muted };
+    let style = if node.is_running() { StyleRole::Leader } else { StyleRole::Muted };
     (style, "■".to_owned())
 }
 
 /// Returns the style of a log's length, which is highlighted if a running node lags.
 fn length_style(node: &NodeSnapshot, behind: u64) -> StyleRole {
-    let is_lagging = node.life == ProcessState::Up && behind >= LAG_THRESHOLD;
+    let is_lagging = node.is_running() && behind >= LAG_THRESHOLD;
     if is_lagging { StyleRole::Error } else { StyleRole::Muted }
 }
 

@@ -5,8 +5,7 @@
 //! not fit in `room` columns.
 //!
 //! A *card* is a node's box in the picture of a cluster. It shows either the node's log or, if
-//! `has_facts`, lines from the protocol's own diagram. `node.glance` is the status that the node
-//! reports.
+//! `has_facts`, lines from the protocol's own diagram.
 
 use super::{NodeCards, PADDING, first_fitting, right_aligned};
 use crate::english;
@@ -72,7 +71,7 @@ impl NodeCards<'_> {
     fn lag(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let frontier = self.diagram?.frontier.as_ref()?;
         let lag = *frontier.lags.get(node.address.index())?;
-        if lag == 0 || node.life != ProcessState::Up {
+        if lag == 0 || !node.is_running() {
             return None;
         }
         let long = format!("{} behind", english::count(lag, frontier.unit));
@@ -105,7 +104,7 @@ impl NodeCards<'_> {
 
     /// Marks a participant that has voted in a transaction and does not know its outcome.
     fn in_doubt(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        if node.life != ProcessState::Up || self.has_facts() {
+        if !node.is_running() || self.has_facts() {
             return None;
         }
         let is_in_doubt = self.run.active_findings().iter().any(|finding| {
@@ -116,7 +115,7 @@ impl NodeCards<'_> {
 
     /// Counts the disk writes that a fault keeps from being synced.
     fn pending_writes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let effect = FaultEffect::from_fault(self.fault(node)?);
+        let effect = FaultEffect::from_fault(self.fault(node)?.spec());
         if effect != FaultEffect::PendingWrites || node.unsynced == 0 {
             return None;
         }
@@ -127,9 +126,9 @@ impl NodeCards<'_> {
     /// Gives the last role of a crashed or paused node, or the old leader that a follower still
     /// follows.
     fn outdated_role(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let role = node.glance.role;
-        let name = self.run.words().role(role);
-        match node.life {
+        let role = node.status().role;
+        let name = self.run.terminology().role(role);
+        match node.process_state() {
             ProcessState::Down if role.leads() => {
                 first_fitting(&[&format!("was {name}")], room, StyleRole::Muted)
             }
@@ -145,9 +144,9 @@ impl NodeCards<'_> {
     }
 
     fn followed_old_leader(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let followed = node.glance.leader?;
+        let followed = node.status().leader?;
         let current = self.leader?.address;
-        if node.glance.role != Role::Follower || followed == current || followed == node.address {
+        if node.status().role != Role::Follower || followed == current || followed == node.address {
             return None;
         }
         let short = format!("follows {followed}");

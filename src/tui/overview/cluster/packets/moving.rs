@@ -12,7 +12,7 @@ use super::{
 };
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
 use crate::sim::rng::mix;
-use crate::sim::{Address, ProcessState, Span};
+use crate::sim::{Address, Span};
 use crate::tui::widgets::stage::Packet;
 
 /// Messages are sampled if at least this much simulated time plays while one crosses the screen.
@@ -109,7 +109,7 @@ pub(super) fn links(
     paths: &[MessagePath],
     card_of: CardOf<'_>,
 ) -> Vec<(usize, usize)> {
-    let has_crashed = |node: Address| frame.scene().nodes[node.index()].life == ProcessState::Down;
+    let has_crashed = |node: Address| frame.scene().nodes[node.index()].is_crashed();
     let links: BTreeSet<(usize, usize)> = paths
         .iter()
         .filter(|path| matches!(path.end, End::Arrived { .. }) && is_between_nodes(path))

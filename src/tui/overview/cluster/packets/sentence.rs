@@ -13,7 +13,7 @@ use crate::english;
 use crate::lab::Session;
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::text::message_label::with_value;
-use crate::sim::{Address, ProcessState};
+use crate::sim::Address;
 
 /// The most nodes that are listed by name.
 const NAMES_MAX: usize = 4;
@@ -74,7 +74,7 @@ fn describe_sending(frame: &Frame<'_>, exchange: &Exchange, groups: &[Group]) ->
         // A message can still be on its way after its sender has crashed. Use the past tense for
         // it.
         let mut nodes = frame.scene().nodes.iter();
-        let has_crashed = nodes.any(|node| node.address == hub && node.life == ProcessState::Down);
+        let has_crashed = nodes.any(|node| node.address == hub && node.is_crashed());
         let verb = if has_crashed { "had sent" } else { "sends" };
         format!("{hub} {verb} {}.", list_groups("to"))
     } else if let [Group { name, peers }] = groups {
