@@ -121,6 +121,7 @@ impl Session {
     }
 
     /// Returns the trace record `id`, if it precedes the current position and is still in memory.
+    #[inline] // A frame can scan thousands of records.
     pub fn record(&self, id: EventId) -> Option<&Record> {
         if id >= self.next_record() {
             return None;
@@ -133,6 +134,7 @@ impl Session {
     }
 
     /// Returns the id that the next record will have.
+    #[inline]
     pub fn next_record(&self) -> EventId {
         self.current_snapshot().next_record()
     }
