@@ -8,7 +8,9 @@
 use super::config_value_types::Named;
 use super::instance::readiness::Readiness;
 use super::instance::state::DependencyState;
-use super::{CheckSpec, KeepsSpec, NeedSpec, PartSpec, ResolvedService, ServiceGraph, State};
+use super::{
+    CheckSpec, KeepsSpec, Message, NeedSpec, PartSpec, ResolvedService, ServiceGraph, State, Timer,
+};
 use crate::sim::{Address, Span, SpanRange};
 
 impl<T> Named<T> {
@@ -71,7 +73,27 @@ impl CheckSpec {
     }
 }
 
+impl Timer {
+    /// Runs the periodic health check.
+    pub(super) const HEALTH_CHECK: Timer = Timer::Beat;
+    /// Issues the admin command that the service is configured with.
+    pub(super) const ADMIN_COMMAND: Timer = Timer::Order;
+    /// Makes the operators try their repair tools.
+    pub(super) const TRY_TOOLS: Timer = Timer::Tools;
+    /// Fires when the operators have finished a manual repair.
+    pub(super) const MANUAL_REPAIR: Timer = Timer::Hands;
+}
+
+impl Message {
+    /// Tells a caller that the sender is healthy.
+    pub(super) const HEALTH_REPORT: Message = Message::Well;
+}
+
 impl ResolvedService {
+    pub(super) const fn first_instance(&self) -> Address {
+        Address::Node(self.first)
+    }
+
     pub(super) fn instances(&self) -> impl Iterator<Item = Address> + use<> {
         self.copies()
     }
@@ -95,9 +117,38 @@ impl ServiceGraph {
     pub(super) fn service_of(&self, node: Address) -> Option<&ResolvedService> {
         self.of(node)
     }
+
+    /// Returns the service that `caller` calls as its dependency at this index.
+    pub(super) fn callee(&self, caller: &ResolvedService, dependency: usize) -> &ResolvedService {
+        &self.parts[caller.needs[dependency]]
+    }
 }
 
 impl State {
+    /// Returns the last ID given to a job or a call attempt.
+    pub(super) const fn last_id(&self) -> u32 {
+        self.serial
+    }
+
+    pub(super) const fn set_last_id(&mut self, id: u32) {
+        self.serial = id;
+    }
+
+    /// Returns the ID of the health check in progress.
+    pub(super) const fn health_check_id(&self) -> Option<u32> {
+        self.check
+    }
+
+    /// Returns whether the instance has reported a full queue or an exhausted connection pool, and
+    /// has not yet reported recovery.
+    pub(super) const fn is_overloaded(&self) -> bool {
+        self.full
+    }
+
+    pub(super) const fn set_overloaded(&mut self, is_overloaded: bool) {
+        self.full = is_overloaded;
+    }
+
     pub(super) const fn readiness(&self) -> &Readiness {
         &self.standing
     }

@@ -39,14 +39,14 @@ impl Step<'_> {
             return self.begin_scripted_response();
         }
 
-        // After the diagnosis, the operators try their tools (`Timer::Tools`) and also start a
-        // manual repair (`Timer::Hands`). Whichever succeeds first ends the outage.
+        // After the diagnosis, the operators try their tools and also start a manual repair.
+        // Whichever succeeds first ends the outage.
         let diagnosis_time = repairs.after;
         let manual_repair_time = &repairs.by_hand.0;
         let earliest = diagnosis_time + *manual_repair_time.start();
         let latest = diagnosis_time + *manual_repair_time.end();
-        self.arm(Timer::Tools, diagnosis_time);
-        self.out.arm(Timer::Hands, earliest..=latest);
+        self.arm(Timer::TRY_TOOLS, diagnosis_time);
+        self.out.arm(Timer::MANUAL_REPAIR, earliest..=latest);
     }
 
     /// Makes the operators try their repair tools, by calling the services that those tools depend
@@ -83,7 +83,7 @@ impl Step<'_> {
 
     pub fn try_tools_later(&mut self) {
         let monitoring_interval = self.service.spec.check.interval();
-        self.arm(Timer::Tools, monitoring_interval);
+        self.arm(Timer::TRY_TOOLS, monitoring_interval);
     }
 
     /// Undoes all admin commands and repairs any other faults.
@@ -102,8 +102,8 @@ impl Step<'_> {
     fn end_incident_response(&mut self) {
         let operators = mem::take(&mut self.state.people);
         if operators.at_work {
-            self.out.disarm(Timer::Tools);
-            self.out.disarm(Timer::Hands);
+            self.out.disarm(Timer::TRY_TOOLS);
+            self.out.disarm(Timer::MANUAL_REPAIR);
         }
         if operators.locked_out {
             self.report_recovered(LOCKED_OUT);

@@ -41,6 +41,7 @@ impl Step<'_> {
         let services = &self.graph.parts;
         let target = services.iter().position(|service| service.name == command.stops);
         let instances = self.command_targets(command).len() as u16;
+        // Ask for approval to stop this many instances of the target service.
         Message::May { call, part: target.unwrap_or_default() as u16, copies: instances }
     }
 
@@ -120,8 +121,10 @@ impl Step<'_> {
     pub fn ignores(&self, event: &Event<Mesh>) -> bool {
         let is_handled_while_stopped = matches!(
             event,
-            Event::Deliver { msg: Message::Stop { .. } | Message::Start | Message::Well, .. }
-                | Event::Timeout(_)
+            Event::Deliver {
+                msg: Message::Stop { .. } | Message::Start | Message::HEALTH_REPORT,
+                ..
+            } | Event::Timeout(_)
         );
         self.state.stopped && !is_handled_while_stopped
     }

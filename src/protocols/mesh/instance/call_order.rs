@@ -109,7 +109,13 @@ impl Step<'_> {
                 service.spec.lease.as_ref().is_some_and(|lease| lease.from == name)
             }
             WorkOrigin::OutOfBand => self.out_of_band() == Some(name),
-            _ => return self.sample_call_count(request, dependency),
+            WorkOrigin::Instance(..)
+            | WorkOrigin::IncomingProbe(..)
+            | WorkOrigin::User(..)
+            | WorkOrigin::QueueDelivery(..)
+            | WorkOrigin::QueuedProbe(..)
+            | WorkOrigin::AdminCommand
+            | WorkOrigin::Repair => return self.sample_call_count(request, dependency),
         };
         u32::from(is_called_once)
     }

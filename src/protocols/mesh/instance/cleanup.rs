@@ -12,8 +12,6 @@
 //!
 //! Some internal tasks must also arm their next timer when they end. `on_abandoned` lists them.
 //!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
-//!
 //! A *permit* is the circuit breaker's permission for one attempt, and goes back to it with the
 //! result. `Timer::Reply` is an attempt's timeout, and `Timer::Again` its retry delay.
 
@@ -50,14 +48,15 @@ impl Step<'_> {
         }
 
         // Return the permit first: the connection passes to a waiting attempt at once, and the
-        // breaker must know this result before it decides on that attempt. The first branch only
-        // reproduces old recordings, which had the opposite order unless the attempt was cancelled.
-        if self.out.has_rules_of_0_7() && end != AttemptEnd::Cancelled {
-            self.end_use_of_pool(id, attempt, end);
+        // breaker must know this result before it decides on that attempt. Replays from release
+        // 0.7.0 or earlier use this order only for a cancelled attempt.
+        let returns_permit_first = !self.out.has_rules_of_0_7() || end == AttemptEnd::Cancelled;
+        if returns_permit_first {
             self.return_permit(attempt, end);
+            self.end_use_of_pool(id, attempt, end);
         } else {
-            self.return_permit(attempt, end);
             self.end_use_of_pool(id, attempt, end);
+            self.return_permit(attempt, end);
         }
         Some(attempt)
     }
@@ -71,7 +70,9 @@ impl Step<'_> {
     pub(super) fn cancel_attempt(&mut self, id: u32) {
         let Some(attempt) = self.state.attempts.get_mut(&id) else { return };
         let is_trial = matches!(attempt.stage, Stage::Sent(permit) if permit.is_trial);
-        if is_trial && !self.out.has_rules_of_0_7() {
+        // Replays from release 0.7.0 or earlier cancel the trial too.
+        let detaches_trial = !self.out.has_rules_of_0_7();
+        if is_trial && detaches_trial {
             attempt.job = NO_JOB;
             attempt.hedge_partner = None;
             self.out.disarm(Timer::Hedge(id));
@@ -151,12 +152,14 @@ impl Step<'_> {
         self.remove_job(id)
     }
 
-    /// Ends the job of a probe that has timed out. Up to 0.7.0, its calls were left running.
+    /// Ends the job of a probe that has timed out, and cancels its calls. Replays from release
+    /// 0.7.0 or earlier leave the calls running.
     pub(super) fn end_probe_job(&mut self, id: u32) {
-        if self.out.has_rules_of_0_7() {
-            self.remove_job(id);
-        } else {
+        let cancels_calls = !self.out.has_rules_of_0_7();
+        if cancels_calls {
             self.end_job(id);
+        } else {
+            self.remove_job(id);
         }
     }
 
@@ -203,6 +206,8 @@ impl Step<'_> {
         self.state.connections.close_all();
         *self.running_probe(ProbeKind::Readiness) = None;
         *self.running_probe(ProbeKind::Liveness) = None;
+        // Circuits and retry budgets are lost with the process, except in replays from release
+        // 0.7.0 or earlier.
         if !self.out.has_rules_of_0_7() {
             self.reset_breakers_and_budgets();
         }

@@ -57,7 +57,8 @@ impl<'a> Step<'a> {
     /// Starts a readiness or liveness probe, and schedules the next one.
     pub(super) fn start_probe(&mut self, probe: ProbeKind) {
         let spec = self.probe_spec(probe);
-        let next_probe = if probe == ProbeKind::Readiness { Timer::Beat } else { Timer::Liveness };
+        let next_probe =
+            if probe == ProbeKind::Readiness { Timer::HEALTH_CHECK } else { Timer::Liveness };
         self.arm(next_probe, spec.interval);
 
         // Fail the previous probe if it is still running. That failure can restart the process, so
@@ -118,7 +119,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns whether a request is a health check's or a monitor's, and not a user's.
-    pub(super) fn is_probe(&self, origin: WorkOrigin) -> bool {
+    pub(super) fn is_health_check_request(&self, origin: WorkOrigin) -> bool {
         match origin {
             WorkOrigin::User(call, _) => matches!(call.client, Address::Monitor(_)),
             _ => self.state.is_own_request(origin, self.service),

@@ -1,15 +1,21 @@
 //! Incoming requests: the queue, the workers and the response.
 //!
-//! A request takes a worker, is processed, calls the dependencies, and receives a response.
-//! While it is in progress, it is a *job*. Internal tasks, such as a cache revalidation, are jobs
-//! too, but do not take a worker. A job's `WorkOrigin` says where its result goes.
+//! A request waits for a worker (`on_request`, `admit`) and occupies it for the service time
+//! (`start_request`). The instance then responds, or first calls its dependencies
+//! (`on_work_finished`). A request in progress is a *job*, and `job_completion` ends it. Internal
+//! tasks, such as a cache revalidation, are jobs too, but do not take a worker.
 //!
-//! A request passes through `on_request`, `admit`, `start_request`, `on_work_finished` and
-//! `complete_job`, in that order. Its response is an `Answer`, in which `Whole` means full success
-//! and `Busy` means overload.
+//! Health probes reach the workers in three ways:
+//!
+//! - The instance queues its own probe, to test that it can get a worker (`QueuedProbe`).
+//! - Another instance's probe checks this one as a dependency (`IncomingProbe`).
+//! - A monitor, or the instance's own health check, sends an ordinary request
+//!   (`is_health_check_request`).
+//!
+//! A response's status is an `Answer`, in which `Whole` means full success and `Busy` overload.
 
 use super::Step;
-use super::state::{FailedCall, Job, Phase, Request, WorkOrigin};
+use super::state::{Job, Phase, Request, WorkOrigin};
 use crate::protocols::mesh::{Answer, Message, Timer};
 use crate::sim::{CallEvent, ProtocolEvent, Span};
 
@@ -23,7 +29,7 @@ impl Step<'_> {
         // An instance that the autoscaler has removed still serves the request, but reminds the
         // caller to stop sending.
         if self.state.phase == Phase::Standby {
-            self.repeat_leaving(origin);
+            self.remind_caller_of_standby(origin);
         }
         // The instance may be in a crash loop, be a demoted primary or have no lease.
         if let Some(status) = self.refusal() {
@@ -54,8 +60,8 @@ impl Step<'_> {
         }
 
         // Report the overload only once. `end_overload` clears the flag.
-        if !self.state.full {
-            self.state.full = true;
+        if !self.state.is_overloaded() {
+            self.state.set_overloaded(true);
             self.out.note(ProtocolEvent::Overloaded { waiting: self.state.queue.len() as u64 });
         }
         false
@@ -104,7 +110,8 @@ impl Step<'_> {
     /// outset.
     pub(super) fn create_job(&mut self, request: Request) -> u32 {
         let job = self.next_id();
-        self.state.jobs.insert(job, Job { worst_status: self.freshness(), ..Job::new(request) });
+        let worst_status = self.success_status();
+        self.state.jobs.insert(job, Job { worst_status, ..Job::new(request) });
         job
     }
 
@@ -128,19 +135,24 @@ impl Step<'_> {
         }
     }
 
-    /// Does the instance's own part of a request. Returns the status of the response, or `None` if
-    /// the dependencies must be called first.
+    /// Does the instance's own part of a job that has a worker. Returns the status of the response,
+    /// or `None` if the dependencies must be called first.
     fn process_locally(&mut self, request: Request) -> Option<Answer> {
-        match request.origin {
-            // The instance's own probe has got a worker, which is all that this job tests.
-            WorkOrigin::QueuedProbe(..) => return Some(Answer::Whole),
-            WorkOrigin::Instance(..) | WorkOrigin::User(..) => {}
-            // Another instance's probe is no write, has no random errors, and is not enqueued.
-            _ => return self.look_up_cache(),
+        // The instance's own probe has got a worker, which is all that this job tests.
+        if matches!(request.origin, WorkOrigin::QueuedProbe(..)) {
+            return Some(Answer::Whole);
         }
+        if matches!(request.origin, WorkOrigin::Instance(..) | WorkOrigin::User(..)) {
+            return self.process_ordinary_request(request);
+        }
+        // The only other job that takes a worker is another instance's probe. It does not count as
+        // a write, never fails at random, and is not added to a message queue.
+        self.look_up_cache()
+    }
 
-        // Requests carry no data, so replication counts each as one write.
-        if !self.is_probe(request.origin) {
+    fn process_ordinary_request(&mut self, request: Request) -> Option<Answer> {
+        // Requests carry no data, so replication counts each as one write, except a health check's.
+        if !self.is_health_check_request(request.origin) {
             self.count_write();
         }
         if self.with_probability(self.service.spec.error_rate.as_ppm().into()) {
@@ -150,58 +162,6 @@ impl Step<'_> {
             return Some(self.enqueue(request));
         }
         self.look_up_cache()
-    }
-
-    /// Completes a request or internal task, and passes its result to whatever started it.
-    pub(super) fn complete_job(&mut self, id: u32, result: Result<Answer, FailedCall>) {
-        let Some(job) = self.end_job(id) else { return };
-        let origin = job.request.origin;
-        let status = result.unwrap_or(Answer::Failed);
-        let is_served = status.serves();
-
-        // A cache hit completes before the first step of the call order, and refreshes nothing.
-        let has_reached_dependencies = job.next_step > 0;
-        if is_served && has_reached_dependencies && self.fills_cache(origin) {
-            self.update_cache(origin);
-        }
-
-        match origin {
-            WorkOrigin::RunningProbe(probe) => {
-                self.on_probe_calls_finished(probe, id, result.err());
-            }
-            WorkOrigin::QueueDelivery(message, _) => {
-                self.on_delivery_result(message, result.err().map(|call| call.why));
-            }
-            WorkOrigin::CacheRevalidation => {}
-            WorkOrigin::LeaseRenewal => self.on_renewal(status),
-            WorkOrigin::AdminCommand => self.on_approval_result(is_served),
-            // The operators' tools have failed, so they try their out-of-band access.
-            WorkOrigin::Repair if !is_served && self.out_of_band().is_some() => {
-                self.start_internal_job(WorkOrigin::OutOfBand);
-            }
-            WorkOrigin::Repair | WorkOrigin::OutOfBand => self.on_tools_result(is_served),
-            WorkOrigin::QueuedProbe(probe, probe_id) => {
-                self.release_request(origin);
-                self.resume_probe(probe, probe_id);
-            }
-            WorkOrigin::Instance(..) | WorkOrigin::IncomingProbe(..) | WorkOrigin::User(..) => {
-                self.record_user_result(origin, is_served);
-                if is_served {
-                    self.report_processed(origin);
-                }
-                self.respond(origin, status);
-                self.release_request(origin);
-            }
-        }
-    }
-
-    /// Returns whether a job's success refreshes the cache. A probe or a lease renewal does not
-    /// refresh it, because it may call only dependencies whose responses are not cached. In
-    /// recordings up to release 0.7.0, every job refreshed it.
-    fn fills_cache(&self, origin: WorkOrigin) -> bool {
-        origin.is_request()
-            || origin == WorkOrigin::CacheRevalidation
-            || self.out.has_rules_of_0_7()
     }
 
     /// Releases a worker, and starts the next queued request on it.
@@ -232,6 +192,7 @@ impl Step<'_> {
                 self.out.send(caller, Message::Answer { call, with: status });
             }
             WorkOrigin::User(call, _) => self.out.answer(call, status.outcome()),
+            // No caller waits for an internal task.
             _ => {}
         }
     }
@@ -239,14 +200,14 @@ impl Step<'_> {
     /// Reports in the trace that this instance is no longer overloaded. Does nothing until a worker
     /// is free, and the request queue and connection pools are at most half full.
     pub(super) fn end_overload(&mut self) {
-        if !self.state.full {
+        if !self.state.is_overloaded() {
             return;
         }
         let queue_has_room = self.state.queue.len() * 2 <= self.service.spec.queue as usize;
         let pools_have_room =
             (0..self.service.dependency_count()).all(|dependency| self.pool_has_room(dependency));
         if self.has_free_worker() && queue_has_room && pools_have_room {
-            self.state.full = false;
+            self.state.set_overloaded(false);
             self.out.note(ProtocolEvent::Relieved);
         }
     }

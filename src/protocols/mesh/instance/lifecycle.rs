@@ -2,8 +2,6 @@
 //!
 //! Restarts follow Kubernetes: the first is immediate, and further ones back off from 10 s to 5
 //! minutes (`CrashLoopBackOff`), until the process has run for 10 minutes.
-//!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
 
 use super::Step;
 use super::state::{Phase, WorkOrigin};
@@ -55,7 +53,9 @@ impl Step<'_> {
             self.state.phase = Phase::Standby;
             self.report_event(InstanceEvent::Standby);
             // Callers may still be sending requests to the process that ran before the restart.
-            if is_restart && !self.out.has_rules_of_0_7() {
+            // Replays from release 0.7.0 or earlier do not tell them to stop.
+            let announces_standby = !self.out.has_rules_of_0_7();
+            if is_restart && announces_standby {
                 self.announce_leaving();
             }
         } else if is_restart && self.service.spec.startup > Span::ZERO {
@@ -68,9 +68,11 @@ impl Step<'_> {
     /// Resumes an instance after it was stopped by a command or stuck in a crash loop. It goes
     /// through its start-up time, if it has one, and otherwise resumes its background work at once.
     pub(super) fn start_after_repair(&mut self) {
+        // Replays from release 0.7.0 or earlier do not resume the background work here.
+        let resumes_at_once = !self.out.has_rules_of_0_7();
         if self.service.spec.startup > Span::ZERO && self.state.phase != Phase::Standby {
             self.enter_starting_phase(Span::ZERO);
-        } else if self.state.is_serving() && !self.out.has_rules_of_0_7() {
+        } else if self.state.is_serving() && resumes_at_once {
             self.deliver_messages();
             self.request_missing_lease();
         }
@@ -114,14 +116,16 @@ impl Step<'_> {
     }
 
     /// Tells a caller again that this instance is on standby, since it still sends requests here.
-    pub(super) fn repeat_leaving(&mut self, origin: WorkOrigin) {
+    pub(super) fn remind_caller_of_standby(&mut self, origin: WorkOrigin) {
         let caller = match origin {
             WorkOrigin::User(call, _) => Some(call.client),
             _ => origin.instance(),
         };
+        // Replays from release 0.7.0 or earlier send no reminder.
+        let sends_reminders = !self.out.has_rules_of_0_7();
         if let Some(caller) = caller
             && self.service.callers.contains(&caller)
-            && !self.out.has_rules_of_0_7()
+            && sends_reminders
         {
             self.out.send(caller, Message::Leaving);
         }
@@ -148,9 +152,10 @@ impl Step<'_> {
 
         // Tell the callers to stop sending requests, unless the new process is ready at once. In
         // that case the announcement could arrive after its first health report, and so remove a
-        // healthy instance.
+        // healthy instance. Replays from release 0.7.0 or earlier announce it even then.
+        let always_announces = self.out.has_rules_of_0_7();
         let downtime = backoff + self.service.spec.startup;
-        if downtime > Span::ZERO || self.out.has_rules_of_0_7() {
+        if downtime > Span::ZERO || always_announces {
             self.announce_leaving();
         } else {
             self.disconnect_from_dependencies();

@@ -6,8 +6,6 @@
 //!
 //! The consumers are the queue's dependencies. Each delivery runs as a *job*, which calls them just
 //! as a request would.
-//!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
@@ -96,7 +94,7 @@ impl Step<'_> {
         if queue.is_some_and(|queue| self.state.backlog.len() >= queue.capacity) {
             return Answer::Busy;
         }
-        if self.is_probe(request.origin) {
+        if self.is_health_check_request(request.origin) {
             return Answer::Whole;
         }
 
@@ -146,6 +144,8 @@ impl Step<'_> {
     /// Returns the index of the first dependency that messages are delivered to, skipping any that
     /// is configured with zero calls per request.
     fn first_consumer(&self) -> usize {
+        // Replays from release 0.7.0 or earlier take the first dependency, even if it is never
+        // called.
         if self.out.has_rules_of_0_7() {
             return 0;
         }
@@ -160,8 +160,12 @@ impl Step<'_> {
         let state = self.state.dependency_state(consumer);
         let workers_per_instance = state.workers.unwrap_or(self.callee(consumer).spec.workers);
         let healthy = state.balancer.ready() as u32;
-        if healthy > 0 || self.out.has_rules_of_0_7() {
+        if healthy > 0 {
             return healthy * workers_per_instance;
+        }
+        // Replays from release 0.7.0 or earlier count only the workers of healthy instances.
+        if self.out.has_rules_of_0_7() {
+            return 0;
         }
 
         // No instance is healthy, but a panic threshold, a fallback or `optional` still lets
@@ -234,8 +238,10 @@ impl Step<'_> {
     /// Records the failure of one attempt to deliver message `id`. An error or a timeout means that
     /// a consumer may have received it.
     pub(super) fn on_delivery_attempt_failed(&mut self, id: u64, why: CallFailure) {
+        // Replays from release 0.7.0 or earlier do not record single attempts.
+        let tracks_attempts = !self.out.has_rules_of_0_7();
         if let Some(delivery) = self.state.backlog.in_flight.get_mut(&id)
-            && !self.out.has_rules_of_0_7()
+            && tracks_attempts
         {
             delivery.was_attempted |= matches!(why, CallFailure::Error | CallFailure::Timeout);
         }

@@ -9,7 +9,8 @@
 //!   service's list of them.
 //! - A call consists of one *attempt*, plus one for each retry or hedged request.
 //!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
+//! A team of human operators is modelled as a service too. Its health check is its monitoring, and
+//! its dependencies are the services that its repair tools need. An admin tool is also a service.
 
 mod admin_commands;
 mod autoscaler;
@@ -21,6 +22,7 @@ pub(super) mod durable_state;
 mod health_probes;
 mod incoming_requests;
 pub(super) mod invariants;
+mod job_completion;
 mod lifecycle;
 pub(super) mod long_outage;
 pub(super) mod message_queue;
@@ -60,7 +62,8 @@ impl<'a> Step<'a> {
     /// cache.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
         // The incarnation grows with each crash, so each process gets its own range of IDs.
-        self.state.serial = self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS;
+        self.state.set_last_id(self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS);
+        // Tell the circuit breakers whether this run replays a recording from 0.7.0 or earlier.
         for dependency_state in self.state.dependency_states_mut() {
             dependency_state.breaker.has_rules_of_0_7 = self.out.has_rules_of_0_7();
         }
@@ -70,10 +73,10 @@ impl<'a> Step<'a> {
         // of operators it is their monitoring.
         if !self.service.callers.is_empty() || spec.is_operator_team() {
             // Run the first health check at a random time within one interval.
-            self.out.arm(Timer::Beat, Span::ZERO..=spec.check.interval());
+            self.out.arm(Timer::HEALTH_CHECK, Span::ZERO..=spec.check.interval());
         }
         if let Some(command) = &spec.command {
-            self.arm_unless_past(Timer::Order, command.at);
+            self.arm_unless_past(Timer::ADMIN_COMMAND, command.at);
         }
         self.await_first_health_reports();
 
@@ -93,7 +96,8 @@ impl<'a> Step<'a> {
             let callee = self.callee(dependency);
             let timeout = callee.spec.check.report_timeout() + callee.spec.check.interval();
             for instance in callee.instances() {
-                self.arm(Timer::Silence { need: dependency, copy: instance }, timeout);
+                let report_overdue = Timer::Silence { need: dependency, copy: instance };
+                self.arm(report_overdue, timeout);
             }
         }
     }
@@ -114,6 +118,7 @@ impl<'a> Step<'a> {
 
     fn on_message(&mut self, from: Address, message: Message) {
         match message {
+            // A request with no deadline and no recursion depth.
             Message::Ask { call, kind } => {
                 self.on_request(WorkOrigin::Instance(from, call, kind).into());
             }
@@ -125,13 +130,16 @@ impl<'a> Step<'a> {
                 self.on_request(WorkOrigin::IncomingProbe(from, call).into());
             }
             // The response to the request that this instance's health check sent to itself.
-            Message::Answer { call, with: status } if self.state.check == Some(call) => {
+            Message::Answer { call, with: status }
+                if self.state.health_check_id() == Some(call) =>
+            {
                 self.on_probe_response(call, status);
             }
             Message::Answer { call, with: status } => self.on_response(from, call, status),
-            Message::Well => self.on_healthy_report(from),
+            Message::HEALTH_REPORT => self.on_healthy_report(from),
             Message::Leaving => self.on_instance_shutdown(from),
             Message::Load { busy, is_active } => self.record_load(from, busy, is_active),
+            // An admin tool asks whether it may stop this many instances of `service`.
             Message::May { call, part: service, copies: instances } => {
                 self.on_approval_request(from, call, service, instances);
             }
@@ -141,24 +149,30 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Handles a request from a user or a monitor. Clients send key-value operations (`Op`). A
-    /// user's operation encodes the request's type and deadline. A monitor's encodes neither,
-    /// although old recordings decoded it like a user's.
+    /// Handles a request from a user or a monitor. Every client of the simulator sends key-value
+    /// operations, so a user packs the request's type (such as `checkout`) and deadline into `op`.
     fn on_client_request(&mut self, call: CallId, op: Op) {
-        if matches!(call.client, Address::Monitor(_)) && !self.out.has_rules_of_0_7() {
+        if self.sends_untyped_requests(call.client) {
             return self.on_request(WorkOrigin::User(call, Kind::default()).into());
         }
         let origin = WorkOrigin::User(call, Kind::of(op));
         self.on_request(Request { origin, deadline: op.deadline(), depth: 0 });
     }
 
+    /// Returns whether a client's requests have no type or deadline, which is true of a monitor.
+    /// Replays from release 0.7.0 or earlier treat a monitor like a user.
+    fn sends_untyped_requests(&self, client: Address) -> bool {
+        matches!(client, Address::Monitor(_)) && !self.out.has_rules_of_0_7()
+    }
+
     fn on_timer(&mut self, timer: Timer) {
         match timer {
             Timer::Work(job) => self.on_work_finished(job),
             Timer::Reply(attempt) => self.on_attempt_timeout(attempt),
+            // The delay before a retry has elapsed.
             Timer::Again(attempt) => self.start_attempt(attempt),
             Timer::Hedge(attempt) => self.hedge(attempt),
-            Timer::Beat => self.start_probe(ProbeKind::Readiness),
+            Timer::HEALTH_CHECK => self.start_probe(ProbeKind::Readiness),
             Timer::Liveness => self.start_probe(ProbeKind::Liveness),
             Timer::ProbeTimeout(probe) => self.abort_probe(probe),
             Timer::Silence { need: dependency, copy: instance } => {
@@ -171,30 +185,31 @@ impl<'a> Step<'a> {
             Timer::VisibilityTimeout(message) => self.make_visible(message),
             Timer::PublishLoad => self.publish_load(),
             Timer::Scale => self.scale(),
-            Timer::Order => self.start_internal_job(WorkOrigin::AdminCommand),
+            Timer::ADMIN_COMMAND => self.start_internal_job(WorkOrigin::AdminCommand),
             Timer::Undo => self.undo_stop_command(),
-            Timer::Tools => self.try_repair_tools(),
-            Timer::Hands => self.repair(),
+            Timer::TRY_TOOLS => self.try_repair_tools(),
+            Timer::MANUAL_REPAIR => self.repair(),
             Timer::Recovery(timer) => self.on_recovery_timer(timer),
         }
     }
 
     /// Returns the service that a dependency refers to.
     fn callee(&self, dependency: usize) -> &'a ResolvedService {
-        &self.graph.parts[self.service.needs[dependency]]
+        self.graph.callee(self.service, dependency)
     }
 
-    /// Returns the address by which the trace names a dependency: that of its first instance.
+    /// Returns the address of a dependency's first instance. The trace uses it for the service.
     fn callee_address(&self, dependency: usize) -> Address {
-        Address::Node(self.callee(dependency).first)
+        self.callee(dependency).first_instance()
     }
 
     /// Allocates a unique ID for a job (a request or task in progress) or a call attempt.
     fn next_id(&mut self) -> u32 {
         // A run ends long before it uses 2^32 IDs, so the counter never saturates and IDs stay
         // unique.
-        self.state.serial = self.state.serial.saturating_add(1);
-        self.state.serial
+        let id = self.state.last_id().saturating_add(1);
+        self.state.set_last_id(id);
+        id
     }
 
     /// Returns `true` with a probability of `ppm` parts per million.
@@ -219,7 +234,7 @@ impl<'a> Step<'a> {
     }
 
     fn schedule_health_check_now(&mut self) {
-        self.arm(Timer::Beat, Span::ZERO);
+        self.arm(Timer::HEALTH_CHECK, Span::ZERO);
     }
 
     /// Records in the trace that an abnormal condition, such as a cold cache, has begun.

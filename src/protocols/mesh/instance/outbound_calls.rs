@@ -6,8 +6,6 @@
 //! load balancer selects, and ends with a response or when its `Timer::Reply` fires. An attempt
 //! that cannot be sent also fails through that timer, after a short delay.
 //!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
-//!
 //! An attempt passes through `start_attempt`, `connect` and `send_attempt`, and ends in
 //! `on_response` or `on_attempt_timeout`. Deadlines use `true_time`, which no clock fault affects,
 //! because a real caller would send the remaining time and not a clock reading.
@@ -75,9 +73,9 @@ impl Step<'_> {
         }
 
         // A breaker is there to fail fast, so a call that it rejects does not wait for the pool.
-        if pool.balancer.are_all_refused(&pool.breaker, self.out.monotonic())
-            && !self.out.has_rules_of_0_7()
-        {
+        // In replays from release 0.7.0 or earlier, it waits.
+        let fails_fast = !self.out.has_rules_of_0_7();
+        if pool.balancer.are_all_refused(&pool.breaker, self.out.monotonic()) && fails_fast {
             let stage = Stage::Rejected { has_connection: false };
             self.state.attempts.insert(id, Attempt { stage, target: None, ..attempt });
             return self.start_timer(id, FAIL_FAST_DELAY, CallFailure::BreakerOpen);
@@ -86,8 +84,8 @@ impl Step<'_> {
         pool.waiting.push_back(id);
         let waiting = pool.waiting.len() as u64;
         // Report the exhausted pool only once.
-        if !self.state.full {
-            self.state.full = true;
+        if !self.state.is_overloaded() {
+            self.state.set_overloaded(true);
             self.out.note(ProtocolEvent::Taken { connections: u64::from(pool_size), waiting });
         }
     }
@@ -286,7 +284,8 @@ impl Step<'_> {
                 return self.schedule_retry(attempt, delay);
             }
         } else if self.out.has_rules_of_0_7() {
-            // Only to reproduce old recordings: charge the retry budget, but make no retry.
+            // An internal task never retries. Replays from release 0.7.0 or earlier still charge
+            // it to the retry budget.
             retry.retry_delay(attempt.number, why, time_left);
         }
         self.on_call_finished(attempt, Err(why));
@@ -297,7 +296,8 @@ impl Step<'_> {
         let number = failed.number + 1;
         let retry = Attempt { number, stage: Stage::Waiting, hedge_partner: None, ..failed };
         self.state.attempts.insert(id, retry);
-        self.out.arm(Timer::Again(id), delay);
+        let retry_timer = Timer::Again(id);
+        self.out.arm(retry_timer, delay);
     }
 
     /// Returns the index of the dependency that `instance` belongs to.
@@ -311,7 +311,8 @@ impl Step<'_> {
     pub(super) fn on_healthy_report(&mut self, instance: Address) {
         let Some(dependency) = self.dependency_index_of(instance) else { return };
         let next_report_timeout = self.callee(dependency).spec.check.report_timeout();
-        self.arm(Timer::Silence { need: dependency, copy: instance }, next_report_timeout);
+        let report_overdue = Timer::Silence { need: dependency, copy: instance };
+        self.arm(report_overdue, next_report_timeout);
 
         let was_unhealthy = self.state.dependency_state_mut(dependency).balancer.join(instance);
         if was_unhealthy {

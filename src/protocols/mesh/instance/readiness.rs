@@ -5,8 +5,6 @@
 //! `withdraw_delay`, it counts its own failures instead, and keeps reporting until the delay ends.
 //!
 //! After an outage, an instance with `slow_start` set admits a growing fraction of user requests.
-//!
-//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
 
 use super::Step;
 use super::state::WorkOrigin;
@@ -90,8 +88,9 @@ impl Step<'_> {
             CheckResult::FailedBelowThreshold => {
                 // Without a `withdraw_delay`, a healthy instance only skips this one report. If it
                 // became unhealthy, it would have to wait for its `restore_delay` to report again.
-                let skips_report = is_healthy && !self.has_withdraw_delay();
-                if skips_report && !self.out.has_rules_of_0_7() {
+                // Replays from release 0.7.0 or earlier make it unhealthy instead.
+                let can_skip_report = !self.out.has_rules_of_0_7();
+                if is_healthy && !self.has_withdraw_delay() && can_skip_report {
                     return;
                 }
                 // With a `withdraw_delay`, the instance stays healthy up to the threshold.
@@ -106,10 +105,9 @@ impl Step<'_> {
             self.change_health_when_due(should_be_healthy, delay);
         }
 
-        // `Message::Well` is the health report.
         if self.state.readiness().is_healthy && self.state.is_serving() {
             for &caller in &self.service.callers {
-                self.out.send(caller, Message::Well);
+                self.out.send(caller, Message::HEALTH_REPORT);
             }
         }
     }
@@ -152,11 +150,11 @@ impl Step<'_> {
         Span(self.out.draw(&(range.start().0..=range.end().0)))
     }
 
-    /// Returns the ID of a user's request, or `None` for any other work. In old recordings, a
-    /// monitor's probe counted as a user's request.
+    /// Returns the ID of a user's request, or `None` for any other work, including a
+    /// monitor's probe. Replays from release 0.7.0 or earlier count that probe as a user's request.
     fn user_call(&self, origin: WorkOrigin) -> Option<CallId> {
         let WorkOrigin::User(call, _) = origin else { return None };
-        if self.is_probe(origin) && !self.out.has_rules_of_0_7() {
+        if self.is_health_check_request(origin) && !self.out.has_rules_of_0_7() {
             return None;
         }
         Some(call)

@@ -145,6 +145,12 @@ impl Job {
         }
     }
 
+    /// Returns whether the job has begun a step of its call order. A cache hit completes before
+    /// the first step.
+    pub(super) const fn has_reached_dependencies(&self) -> bool {
+        self.next_step > 0
+    }
+
     /// Gives up a connection to `dependency` that the current step holds. Returns whether it had
     /// one.
     pub fn take_held_connection(&mut self, dependency: usize) -> bool {

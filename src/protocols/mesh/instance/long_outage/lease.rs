@@ -43,7 +43,8 @@ impl Step<'_> {
     /// wait. In recordings up to release 0.7.0, the process waited for the backoff anyway.
     pub(in crate::protocols::mesh::instance) fn request_missing_lease(&mut self) {
         let state = &mut self.state.recovery;
-        if state.has_impairment(NO_LEASE) && !state.is_paused() && !self.out.has_rules_of_0_7() {
+        let skips_backoff = !self.out.has_rules_of_0_7();
+        if state.has_impairment(NO_LEASE) && !state.is_paused() && skips_backoff {
             state.failed_renewals = 0;
             self.arm(Timer::Recovery(Renewal), Span::ZERO);
         }

@@ -192,7 +192,8 @@ impl Step<'_> {
     /// 0.7.0, the role was kept only in memory.
     fn store_role(&mut self, before: StoredRole) {
         let role = self.state.recovery.role();
-        if role != before && !self.out.has_rules_of_0_7() {
+        let is_role_durable = !self.out.has_rules_of_0_7();
+        if role != before && is_role_durable {
             self.out.save(DiskWrite::Role(role));
         }
     }
@@ -243,7 +244,7 @@ impl Step<'_> {
 
     /// Returns the status of a successful response: stale if this is a lagging replica, and
     /// complete otherwise.
-    pub(super) fn freshness(&self) -> Answer {
+    pub(super) fn success_status(&self) -> Answer {
         if self.state.recovery.has_impairment(LAGGING) { Answer::Old } else { Answer::Whole }
     }
 
