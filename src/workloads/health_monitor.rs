@@ -338,9 +338,10 @@ impl Monitor {
         let Some(op) = self.probe_op(index, probe.expected) else { return };
         out.note(ClientReport::Returned { call, op, outcome });
 
-        // Up to release 0.7.0, a service was probed like a store. Old recordings depend on that.
-        let replays_old_recording = out.has_rules_of_0_7;
-        let progress = if self.probes_services && !replays_old_recording {
+        // A service has no stored value to check, so only the status of its response counts.
+        // Replays from release 0.7.0 or earlier probe it like a store.
+        let checks_status_only = self.probes_services && !out.has_rules_of_0_7;
+        let progress = if checks_status_only {
             ProbeProgress::of_service(outcome)
         } else {
             ProbeProgress::of_store(probe.expected, outcome)

@@ -341,7 +341,8 @@ impl Users {
         // unnecessary. A late failure is ignored, so that the attempt fails only once. In
         // recordings up to release 0.7.0, it failed twice.
         let is_late_failure = request.awaits_retry() && outcome.failure().is_some();
-        if is_late_failure && !out.has_rules_of_0_7 {
+        let ignores_late_failures = !out.has_rules_of_0_7;
+        if is_late_failure && ignores_late_failures {
             return;
         }
 

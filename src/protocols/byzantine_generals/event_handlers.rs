@@ -414,7 +414,7 @@ impl Step<'_> {
     }
 
     /// Records in the trace which generals sent nothing about an order, and which said retreat.
-    /// `values` has the commander's value, and then that of each other lieutenant.
+    /// `values` has the commander's value, and then each other lieutenant's value.
     fn explain_retreat(&mut self, received: &ReceivedOrders, values: &[Option<Order>]) {
         let senders = std::iter::once(self.generals.commander()).chain(self.other_lieutenants());
         let retreating =

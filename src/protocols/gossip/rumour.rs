@@ -25,7 +25,8 @@ impl Step<'_> {
         // A node keeps its rumours if the user turns the `rumours` setting off. Keep the timer
         // running then, so that sending resumes once the setting is on again. Replays of runs
         // recorded by faultlab 0.7 or earlier let the timer stop.
-        let may_push = !self.state.hot.is_empty() && (spec.rumours || !self.out.has_rules_of_0_7());
+        let keeps_timer = spec.rumours || !self.out.has_rules_of_0_7();
+        let may_push = !self.state.hot.is_empty() && keeps_timer;
         let may_pull = spec.rumours && spec.rumour.pulls();
         if (may_push || may_pull) && !self.state.armed {
             self.state.armed = true;
@@ -50,7 +51,8 @@ impl Step<'_> {
                 self.count_sends(&updates);
                 self.out.send(to, Message::Rumours { updates, asks: direction.pulls() });
             } else {
-                self.out.send(to, Message::Ask);
+                let pull_request = Message::Ask;
+                self.out.send(to, pull_request);
             }
         }
         self.arm_rumour();
@@ -62,7 +64,8 @@ impl Step<'_> {
     /// If feedback is disabled, recipients never say whether a rumour was new, so every send is
     /// also marked as redundant.
     fn count_sends(&mut self, sent: &[Update]) {
-        self.state.told += sent.len() as u64;
+        let rumours_sent = &mut self.state.told;
+        *rumours_sent += sent.len() as u64;
         if !self.gossip.spec.feedback {
             for hot in &mut self.state.hot {
                 hot.useless |= sent.iter().any(|update| update.key == hot.key);

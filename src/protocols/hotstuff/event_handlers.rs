@@ -126,12 +126,12 @@ impl Step<'_> {
     /// Any block that this replica voted for may have a certificate that it has not seen. A later
     /// leader must then extend that block, and only its voters are sure to have its ancestors.
     pub fn save(&mut self) {
-        let blocks = if self.out.has_rules_of_0_7() {
-            // Release 0.7 stored only the prepared block's ancestors, and its runs must still
-            // replay.
-            self.undecided_ancestors(self.state.promise.prepared.as_ref())
-        } else {
+        // Replays of runs from release 0.7.0 or earlier store only the prepared block's ancestors.
+        let stores_all_blocks = !self.out.has_rules_of_0_7();
+        let blocks = if stores_all_blocks {
             self.state.tree.values().cloned().collect()
+        } else {
+            self.undecided_ancestors(self.state.promise.prepared.as_ref())
         };
         self.out.save(Delta::Promise(self.state.promise.clone(), blocks));
     }

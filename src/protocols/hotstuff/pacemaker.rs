@@ -80,7 +80,7 @@ impl Step<'_> {
 
     /// Stores a recent view if the stored one is more than `f` views old (at least one). This
     /// limits the work after a restart, when the replica may have to time out in each view from the
-    /// stored one to that of its peers.
+    /// stored view to its peers' current view.
     ///
     /// It stores the previous view, because storing the current one would count as having voted in
     /// it.
@@ -88,7 +88,9 @@ impl Step<'_> {
         let stored_view = self.state.promise.view;
         let lag = self.state.view.saturating_sub(stored_view);
         let lag_max = u64::from(faults_tolerated(self.hotstuff.nodes).max(1));
-        if lag > lag_max && !self.out.has_rules_of_0_7() {
+        // Replays of runs from release 0.7.0 or earlier leave the stored view as it is.
+        let updates_stored_view = lag > lag_max && !self.out.has_rules_of_0_7();
+        if updates_stored_view {
             let voting_state = &mut self.state.promise;
             voting_state.view = self.state.view - 1;
             voting_state.voted = None;
@@ -178,7 +180,9 @@ impl Step<'_> {
     /// into that view. It then times out at once, because its vote also counts for the sender's.
     fn on_past_timeout_vote(&mut self) {
         let can_prove_view = self.state.entry.is_some();
-        if can_prove_view || self.state.has_timed_out() || self.out.has_rules_of_0_7() {
+        // Replays of runs from release 0.7.0 or earlier never time out early.
+        let ignores_past_votes = self.out.has_rules_of_0_7();
+        if can_prove_view || self.state.has_timed_out() || ignores_past_votes {
             return self.out.ignore(Reason::Known);
         }
         self.send_timeout_vote();
@@ -196,7 +200,9 @@ impl Step<'_> {
     /// Iterates over the timeout votes that count for `view`. A replica that has timed out in a
     /// later view has left this one too.
     fn timeout_votes_for(&self, view: u64) -> impl Iterator<Item = &Signed<TimeoutVote>> {
-        let last_view = if self.out.has_rules_of_0_7() { view } else { u64::MAX };
+        // Replays of runs from release 0.7.0 or earlier count only the votes for `view` itself.
+        let counts_later_views = !self.out.has_rules_of_0_7();
+        let last_view = if counts_later_views { u64::MAX } else { view };
         self.state
             .timeout_votes()
             .values()

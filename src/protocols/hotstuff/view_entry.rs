@@ -91,7 +91,8 @@ impl Step<'_> {
         // The prepare certificate `high` does not show that its view is over. Release 0.7 took it
         // as proof, which let the next leader pull replicas out of a view that was succeeding. That
         // rule remains only to replay old runs.
-        if self.out.has_rules_of_0_7()
+        let accepts_prepare_certificate = self.out.has_rules_of_0_7();
+        if accepts_prepare_certificate
             && let Some(high) = high
             && high.view.checked_add(1) == Some(view)
             && high.is_proven(nodes, self.quorum())

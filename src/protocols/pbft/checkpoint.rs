@@ -167,7 +167,7 @@ impl Step<'_> {
         self.propose();
     }
 
-    /// Replaces the replica's state with that of the stable checkpoint.
+    /// Replaces the replica's state with the state in the stable checkpoint.
     fn install(&mut self, checkpoint: Checkpoint) {
         let seq = checkpoint.mark.seq;
         self.state.store = checkpoint.store.clone();

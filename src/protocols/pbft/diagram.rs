@@ -49,7 +49,7 @@ struct Cluster<'a> {
     view: u64,
 }
 
-/// The request that a replica has accepted for a sequence number, and the view in which it did so.
+/// The request that a replica has accepted for a sequence number, and the view it was accepted in.
 #[derive(Clone, Copy, PartialEq)]
 struct Accepted {
     view: u64,
@@ -348,7 +348,7 @@ impl Cluster<'_> {
     }
 }
 
-/// Returns the decided request at `seq`, or else that of the newest pre-prepare.
+/// Returns the decided request at `seq`. Until one is decided, returns the newest pre-prepare's.
 fn accepted(state: &State, seq: u64) -> Option<Accepted> {
     let slot = state.slots.get(&seq)?;
     if let Some(decision) = &slot.decided {

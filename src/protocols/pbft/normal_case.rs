@@ -329,7 +329,8 @@ impl Step<'_> {
         // A crash can still undo this commit. With f = 0, the other commits of a quorum are too few
         // to carry the request into the next view, so the replica waits for its disk. Replays of
         // runs from release 0.7.0 or earlier do not wait.
-        if self.pbft.faults() == 0 && !self.out.has_rules_of_0_7() {
+        let waits_for_disk = self.pbft.faults() == 0 && !self.out.has_rules_of_0_7();
+        if waits_for_disk {
             self.slot(seq).awaited_write = Some(write_id);
         }
         self.cast_vote(Statement { phase: Phase::Commit, view, seq, digest });

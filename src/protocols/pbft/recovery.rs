@@ -33,7 +33,9 @@ impl Step<'_> {
             }
         }
         // The log cannot be replayed if the snapshot that it continues is corrupt (`diverged`).
-        if !self.state.diverged && !self.out.has_rules_of_0_7() {
+        // Replays of runs from release 0.7.0 or earlier never rebuild checkpoints.
+        let rebuilds_checkpoints = !self.out.has_rules_of_0_7();
+        if !self.state.diverged && rebuilds_checkpoints {
             self.rebuild_checkpoints(disk);
         }
 
@@ -122,6 +124,7 @@ impl Step<'_> {
     /// Completes the log on disk before this replica signs the checkpoint at `seq`. It writes only
     /// the requests that the replica executed without having voted for them.
     pub(super) fn log_executed_requests(&mut self, seq: u64) {
+        // Replays of runs from release 0.7.0 or earlier leave the log incomplete.
         if self.out.has_rules_of_0_7() {
             return;
         }

@@ -94,7 +94,7 @@ impl Pbft {
     }
 }
 
-/// Shows the decided request of a slot, or else that of its newest pre-prepare.
+/// Shows a slot's decided request. Until one is decided, shows the newest pre-prepare's request.
 fn log_row(state: &State, seq: u64, slot: &Slot) -> LogRow {
     let row = |view, text| LogRow { slot: seq, epoch: view, text, decided: seq <= state.executed };
     if let Some(decision) = &slot.decided {

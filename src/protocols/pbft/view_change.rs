@@ -64,7 +64,8 @@ impl Step<'_> {
     pub(super) fn on_view_change(&mut self, from: Address, change: Arc<Signed<ViewChange>>) {
         let signer = match self.pbft.signer(&change) {
             Some(signer) if self.pbft.is_view_change(&change) => signer,
-            _ => return self.report_containment("prepared certificate", from),
+            // The signature or the contents are invalid.
+            Some(_) | None => return self.report_containment("prepared certificate", from),
         };
         let view = change.value().view;
         if self.state.active && view <= self.state.view {
@@ -145,7 +146,8 @@ impl Step<'_> {
         // `watch` to make `update_timers` restart the timer, so that the new primary is not blamed
         // for the time spent waiting for the old one. Replays of runs from release 0.7.0 or earlier
         // skip this.
-        if matches!(self.state.watch, Watch::Request(_)) && !self.out.has_rules_of_0_7() {
+        let restarts_timer = !self.out.has_rules_of_0_7();
+        if matches!(self.state.watch, Watch::Request(_)) && restarts_timer {
             self.state.watch = Watch::View(view);
         }
 

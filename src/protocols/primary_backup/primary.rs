@@ -249,7 +249,7 @@ impl Step<'_> {
         let Some(primary) = &mut self.state.lead else { return };
         primary.copies = None;
 
-        // Tell the correctness checks (oracles) with which data the epoch begins.
+        // Tell the correctness checks (oracles) what data the epoch begins with.
         let version = (primary.epoch, Address::Node(self.state.me));
         let contents =
             store.values().map(|(key, value)| StoredVersion { key, version, value }).collect();

@@ -10,8 +10,8 @@ use crate::sim::{Address, NodeStatus, Report, Role};
 
 impl PrimaryBackup {
     /// Fills in the status that all protocols share. `length` is the number of a replica's latest
-    /// snapshot of the data, and `decided` that of the latest committed one. Only the primary
-    /// tracks commits, so a backup reports the same number for both.
+    /// snapshot of the data, and `decided` is the number of the latest committed snapshot. Only the
+    /// primary tracks commits, so a backup reports the same number for both.
     pub(super) fn node_status(&self, state: &State) -> NodeStatus {
         if self.is_lock_server(state.me) {
             return NodeStatus {

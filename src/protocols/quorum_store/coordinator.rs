@@ -87,7 +87,8 @@ impl Step<'_> {
             return self.put(call);
         }
         self.out.react(Reaction::AsksReplicas);
-        self.send_to_others(&Message::Ask { call, key: op.key() });
+        let query = Message::Ask { call, key: op.key() };
+        self.send_to_others(&query);
         self.continue_if_read_quorum(call);
     }
 

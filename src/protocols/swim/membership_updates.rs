@@ -191,7 +191,7 @@ impl Step<'_> {
     /// from the gossip queue.
     fn set_gossip_count(&mut self, node: u16, times_sent: Option<u16>) {
         let Some(member) = self.state.members.get_mut(&node) else { return };
-        if let Some(old_count) = std::mem::replace(&mut member.told, times_sent) {
+        if let Some(old_count) = member.replace_times_gossiped(times_sent) {
             self.state.news.remove(&(old_count, node));
         }
         if let Some(times_sent) = times_sent {

@@ -114,7 +114,8 @@ impl<'a> Step<'a> {
         self.out.react(Reaction::AnswersPing);
         let ack = Body::Ack { target: self.state.me, by, number };
         let is_direct = by == from;
-        if is_direct && self.is_rejoining(number) && !self.out.has_rules_of_0_7() {
+        let sends_failures = is_direct && self.is_rejoining(number) && !self.out.has_rules_of_0_7();
+        if sends_failures {
             self.send_with_failures(from, ack);
         } else {
             self.send(from, ack);

@@ -5,7 +5,7 @@
 //! to its first pings list every known failure. Similarly, the widely used SWIM library
 //! `memberlist` sends its whole state to a member that joins.
 //!
-//! A probe's number is that of the protocol period in which it starts. It has two parts, so that a
+//! A probe has the same number as the protocol period it starts in. It has two parts, so that a
 //! peer can tell from a ping that its sender has just restarted:
 //!
 //! ```text

@@ -2,7 +2,8 @@
 //!
 //! In each protocol *period*, a member *probes* (pings) one peer. A peer that does not respond is
 //! suspected, and later declared dead. It can refute either by raising its *incarnation* number.
-//! `State::members` is the view itself; `suspects`, `dead` and `news` are indexes into it.
+//! `State::members` is the view itself. `suspects`, `dead` and the gossip queue (`news`) are
+//! indexes into it.
 
 use std::sync::Arc;
 
@@ -27,6 +28,22 @@ pub struct Member {
 }
 
 impl Member {
+    /// Returns the member's signature on its incarnation number.
+    pub(super) const fn signature(&self) -> Option<Signed<u64>> {
+        self.seal
+    }
+
+    /// Returns how many times this member's status has been gossiped, or `None` if it is not in the
+    /// gossip queue.
+    pub(super) const fn times_gossiped(&self) -> Option<u16> {
+        self.told
+    }
+
+    /// Sets [`Member::times_gossiped`], and returns the old value.
+    pub(super) const fn replace_times_gossiped(&mut self, times: Option<u16>) -> Option<u16> {
+        std::mem::replace(&mut self.told, times)
+    }
+
     /// Returns the period in which the suspicion of this member expires, if it is suspected.
     pub(super) const fn expiry_period(&self) -> u64 {
         self.over
@@ -34,7 +51,7 @@ impl Member {
 
     /// Returns whether this member's status is in the gossip queue.
     pub(super) const fn is_queued_for_gossip(&self) -> bool {
-        self.told.is_some()
+        self.times_gossiped().is_some()
     }
 }
 
@@ -134,8 +151,8 @@ impl State {
 
     /// Returns a member's current status as a membership update.
     pub fn as_news(&self, node: u16) -> MembershipUpdate {
-        let Member { claim, seal, .. } = self.member(node);
-        MembershipUpdate { of: node, claim, seal }
+        let member = self.member(node);
+        MembershipUpdate { of: node, claim: member.claim, seal: member.signature() }
     }
 
     /// Returns whether this member believes `node` to be alive, suspect or dead.
@@ -145,8 +162,9 @@ impl State {
 
     /// Returns the next member in the probe order and advances past it, or `None` at the end.
     pub(super) fn next_in_probe_order(&mut self) -> Option<u16> {
-        let node = *self.order.get(self.place)?;
-        self.place += 1;
+        let next_index = &mut self.place;
+        let node = *self.order.get(*next_index)?;
+        *next_index += 1;
         Some(node)
     }
 
@@ -162,16 +180,18 @@ impl State {
         if self.member(self.me).claim != alive_now {
             return Some("a member holds itself to be alive, in its current incarnation");
         }
-        for (node, Member { claim, over: expiry_period, told: times_sent, .. }) in &self.members {
+        for (node, member) in &self.members {
+            let health = member.claim.health;
+            let expiry_period = member.expiry_period();
             let will_expire =
-                *expiry_period > self.period && self.suspects.contains(&(*expiry_period, *node));
-            if will_expire != (claim.health == Health::Suspect) {
+                expiry_period > self.period && self.suspects.contains(&(expiry_period, *node));
+            if will_expire != (health == Health::Suspect) {
                 return Some("exactly the suspects have a suspicion timeout running");
             }
-            if self.is_dead(*node) != (claim.health == Health::Dead) {
+            if self.is_dead(*node) != (health == Health::Dead) {
                 return Some("exactly the dead members are left out of the probes");
             }
-            if times_sent.is_some_and(|count| !self.news.contains(&(count, *node))) {
+            if member.times_gossiped().is_some_and(|count| !self.news.contains(&(count, *node))) {
                 return Some("an update that is still to be gossiped is in the queue");
             }
         }

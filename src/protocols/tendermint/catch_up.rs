@@ -25,15 +25,15 @@ pub const DECISIONS_MAX: u64 = 32;
 impl Step<'_> {
     /// Arms the retransmission timer if it is not running.
     pub(super) fn arm_resend_timer(&mut self) {
-        if !self.state.resends {
-            self.state.resends = true;
+        if !self.state.is_resend_timer_armed() {
+            self.state.set_resend_timer_armed(true);
             self.out.arm(Timer::Resend, self.config.round_timeout(self.state.round));
         }
     }
 
     /// Resends this validator's messages for the current round and broadcasts its status.
     pub(super) fn resend(&mut self) {
-        self.state.resends = false; // The timer is no longer armed.
+        self.state.set_resend_timer_armed(false);
         // Keep retransmitting while a round is in progress or blocks are missing.
         if self.state.has_round_started() || self.is_behind() {
             self.arm_resend_timer();
@@ -93,12 +93,7 @@ impl Step<'_> {
         let rounds =
             [Some(peer_round), Some(self.state.round), self.state.valid_round(), locked_round];
         let is_included = |round| rounds.contains(&Some(round));
-        // A restarted peer has forgotten its own votes of earlier rounds, and may need them to
-        // complete a quorum. Replays of runs from release 0.7.0 or earlier do not return them.
-        let returns_peer_votes = !self.out.has_rules_of_0_7();
-        let peer_may_lack = |vote: &&Signed<Vote>| {
-            vote.signer() != peer || (returns_peer_votes && vote.value().round < peer_round)
-        };
+        let peer_may_lack = |vote: &&Signed<Vote>| self.may_lack_vote(peer, peer_round, vote);
 
         let mut proposals = Vec::new();
         let mut votes = Vec::new();
@@ -109,14 +104,26 @@ impl Step<'_> {
             }
         }
         // Add the prevotes of other rounds that justify the locked block and the block of the valid
-        // round. The durable voting state keeps them in `grounds`.
-        let justifying = self.state.promise.grounds.iter().filter(peer_may_lack);
+        // round.
+        let justifying = self.state.promise.justifying_votes().iter().filter(peer_may_lack);
         votes.extend(justifying.filter(|vote| !is_included(vote.value().round)).copied());
 
         if !proposals.is_empty() || !votes.is_empty() {
             self.out
                 .send(peer, Message::Known { proposals: proposals.into(), votes: votes.into() });
         }
+    }
+
+    /// Returns whether a peer that is in `peer_round` may be missing `vote`.
+    fn may_lack_vote(&self, peer: Address, peer_round: u64, vote: &Signed<Vote>) -> bool {
+        if vote.signer() != peer {
+            return true;
+        }
+        // Even the peer's own vote can be missing: a restart makes it forget its votes of earlier
+        // rounds, which it may need to complete a quorum. Replays of runs from release 0.7.0 or
+        // earlier never send a peer its own votes.
+        let sends_own_votes_back = !self.out.has_rules_of_0_7();
+        sends_own_votes_back && vote.value().round < peer_round
     }
 
     /// Sends a peer a batch of decided blocks with their commit proofs, starting at height `first`.

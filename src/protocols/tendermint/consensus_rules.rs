@@ -225,7 +225,8 @@ impl Step<'_> {
     /// that the validator can still prove their polkas to its peers after a restart.
     fn keep_prevotes(&mut self, valid_block: BlockId) {
         let locked_block = self.state.locked().map_or(valid_block, |(_, block)| block);
-        self.state.promise.grounds = self.state.rounds.prevotes_for(&[valid_block, locked_block]);
+        let prevotes = self.state.rounds.prevotes_for(&[valid_block, locked_block]);
+        self.state.promise.set_justifying_votes(prevotes);
     }
 
     /// Precommits nil once a quorum has prevoted nil (algorithm 1, line 44).
@@ -326,7 +327,7 @@ impl Step<'_> {
         self.state.rounds.clear();
         self.state.ahead.clear();
         self.wait_before_round(0);
-        self.state.resends = false;
+        self.state.set_resend_timer_armed(false);
         for timer in [Timer::Propose, Timer::Prevote, Timer::Precommit, Timer::Resend] {
             self.out.disarm(timer);
         }
@@ -391,7 +392,8 @@ impl Step<'_> {
         // have failed only because their proposers have crashed. Replays of runs from release 0.7.0
         // or earlier always keep going.
         let has_tried_enough = self.state.round > u64::from(faults_tolerated(self.config.nodes));
-        if has_work || !has_tried_enough || self.out.has_rules_of_0_7() {
+        let never_idles = self.out.has_rules_of_0_7();
+        if has_work || !has_tried_enough || never_idles {
             return self.start_round(next);
         }
 

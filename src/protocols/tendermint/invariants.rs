@@ -2,8 +2,6 @@
 //!
 //! `state.promise` is the voting state that survives a crash: the validator's latest votes, the
 //! block that it is locked on, and its *valid block*, the last one that it saw a quorum prevote.
-//! Its field `grounds` holds those prevotes. `state.begun` says whether the current round has
-//! started, and `state.resends` whether the retransmission timer is armed.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +18,10 @@ impl Tendermint {
         let invariants = [
             (locked_round <= state.valid_round(), "the lock is no newer than the valid block"),
             (self.can_prove_valid_block(state), "a quorum's prevotes for the valid block are kept"),
-            (!state.begun || state.resends, "an undecided height is retransmitted"),
+            (
+                !state.has_round_started() || state.is_resend_timer_armed(),
+                "an undecided height is retransmitted",
+            ),
             (step_matches_votes(state), "the step matches the validator's stored votes"),
         ];
         invariants.into_iter().find(|(holds, _)| !holds).map(|(_, invariant)| invariant)
@@ -29,7 +30,7 @@ impl Tendermint {
     /// Returns whether the voting state has a quorum of prevotes for its `validValue`.
     fn can_prove_valid_block(&self, state: &State) -> bool {
         let Some((round, block)) = &state.promise.valid else { return true };
-        let prevotes = state.promise.grounds.iter().filter(|signed| {
+        let prevotes = state.promise.justifying_votes().iter().filter(|signed| {
             let vote = signed.value();
             vote.kind == VoteKind::Prevote && vote.round == *round && vote.block == Some(block.id())
         });

@@ -235,7 +235,7 @@ pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Opt
     })
 }
 
-/// Returns whether the summary of a prevote or precommit is that of a vote for nil.
+/// Returns whether the summarised prevote or precommit is a vote for nil.
 pub(super) fn is_nil_vote(summary: &MessageSummary) -> bool {
     let [_height, _round, block, _] = summary.values;
     block == 0

@@ -9,12 +9,11 @@
 //! | the prevotes for its locked and valid blocks | peers accept those blocks when it proposes them |
 //! | the precommits of the round before | peers that are still in that round can leave it |
 //!
-//! Peers return its votes of earlier rounds (see `catch_up.rs`).
+//! Peers send back its own votes of earlier rounds (see `catch_up.rs`).
 //!
-//! The voting state is `state.promise`. Its field `grounds` holds the votes of the last two rows.
+//! The voting state is `state.promise`. Its `justifying_votes` are those of the last two rows.
 //!
-//! The *valid block* is the last one that the validator saw a quorum prevote. `has_rules_of_0_7` is
-//! true only when replaying a run that was recorded with release 0.7.0 or earlier.
+//! The *valid block* is the last one that the validator saw a quorum prevote.
 
 use super::event_handlers::Step;
 use super::message::{Vote, VoteKind};
@@ -30,11 +29,14 @@ impl Step<'_> {
         // Store the previous round's precommits too. This validator may be the only one that
         // received a quorum of them and moved on. Peers skip to a later round only if `f + 1`
         // validators are in it, so they need those precommits to follow.
+        // Replays of runs from release 0.7.0 or earlier do not store them.
+        let stores_precommits = !self.out.has_rules_of_0_7();
         if let Some(previous) = previous
-            && !self.out.has_rules_of_0_7()
+            && stores_precommits
         {
             let precommits = previous.precommits.values().flatten();
-            promise.grounds = promise.grounds.iter().chain(precommits).copied().collect();
+            let votes = promise.justifying_votes().iter().chain(precommits).copied().collect();
+            promise.set_justifying_votes(votes);
         }
         self.out.save(Delta::Promise(promise));
     }
@@ -91,6 +93,6 @@ impl Step<'_> {
 
         // Keep only the prevotes, because each write adds the precommits anew.
         let prevotes = grounds.iter().filter(|vote| vote.value().kind == VoteKind::Prevote);
-        self.state.promise.grounds = prevotes.copied().collect();
+        self.state.promise.set_justifying_votes(prevotes.copied().collect());
     }
 }

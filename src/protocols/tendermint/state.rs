@@ -57,7 +57,7 @@ pub struct Promise {
     pub prevote: Option<Choice>,
     /// The precommit that the validator cast in `round`, if any.
     pub precommit: Option<Choice>,
-    /// The last block that the validator precommitted, and the round in which it did so
+    /// The last block that the validator precommitted, and the round of that precommit
     /// (`lockedValue` and `lockedRound` in the paper).
     pub locked: Option<(u64, Arc<Block>)>,
     /// The last block that the validator saw a quorum prevote, and the round of that quorum
@@ -70,6 +70,17 @@ pub struct Promise {
     ///
     /// The copy on disk also holds the precommits received for the round before `round`.
     pub grounds: Arc<[Signed<Vote>]>,
+}
+
+impl Promise {
+    /// Returns the stored votes that justify the locked block and the valid block.
+    pub(super) fn justifying_votes(&self) -> &[Signed<Vote>] {
+        &self.grounds
+    }
+
+    pub(super) fn set_justifying_votes(&mut self, votes: Arc<[Signed<Vote>]>) {
+        self.grounds = votes;
+    }
 }
 
 /// Durable state, which survives a crash unless the disk loses it.
@@ -236,6 +247,14 @@ impl State {
     /// Returns whether the current round has started, rather than waiting for something to decide.
     pub(super) const fn has_round_started(&self) -> bool {
         self.begun
+    }
+
+    pub(super) const fn is_resend_timer_armed(&self) -> bool {
+        self.resends
+    }
+
+    pub(super) const fn set_resend_timer_armed(&mut self, is_armed: bool) {
+        self.resends = is_armed;
     }
 
     /// Returns the decision at `height`.

@@ -33,7 +33,7 @@ impl Step<'_> {
 
         // If the request is already decided, repeat its outcome. With `idempotency` off, do so only
         // for a duplicate of the first attempt, and let a retry run as a new transaction.
-        let earlier_outcome = self.state.told.of(request_id(call));
+        let earlier_outcome = self.state.reported_outcomes().of(request_id(call));
         let is_retry = call.attempt > 1;
         if earlier_outcome != KnownOutcome::Nothing && (self.config.spec.idempotency || !is_retry) {
             return self.answer_duplicate(call, earlier_outcome);
@@ -172,7 +172,8 @@ impl Step<'_> {
         // If the only participant voted NO, no ack would ever end the resending. A run recorded by
         // faultlab 0.7 or earlier replays without this check.
         let all_know = acked.len() == usize::from(self.config.participant_count());
-        if all_know && !self.out.has_rules_of_0_7() {
+        let skips_sending = all_know && !self.out.has_rules_of_0_7();
+        if skips_sending {
             return;
         }
         self.state.telling.insert(transaction, acked);
@@ -194,7 +195,7 @@ impl Step<'_> {
         self.out.disarm(Timer::Votes(transaction));
         self.out.disarm(Timer::PreAcks(transaction));
         self.state.records.outcomes.remember(transaction, commit);
-        self.state.told.remember(request_id(transaction), commit);
+        self.state.reported_outcomes_mut().remember(request_id(transaction), commit);
         let write_id = self.out.save(Delta::Decide(transaction, commit));
         self.report_when_durable(write_id, ProtocolEvent::TransactionEnded { transaction, commit });
 

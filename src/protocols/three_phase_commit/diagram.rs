@@ -18,7 +18,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         coordinator,
         undecided: undecided.keys().copied().collect(),
         progress: &|transaction| progress_cell(protocol, coordinator_state, transaction),
-        reported_outcomes: &coordinator_state.told,
+        reported_outcomes: coordinator_state.reported_outcomes(),
         records: &|node| &states.state(node).records,
         deferred_events: &|node| &states.state(node).unsaid,
         describe_recovery: &|transaction| describe_takeover(moment, transaction),

@@ -304,6 +304,17 @@ pub struct State {
     pub unsaid: DeferredEvents,
 }
 
+impl State {
+    /// Returns the outcomes that the coordinator has reported to clients, by request ID.
+    const fn reported_outcomes(&self) -> &Outcomes {
+        &self.told
+    }
+
+    const fn reported_outcomes_mut(&mut self) -> &mut Outcomes {
+        &mut self.told
+    }
+}
+
 /// Context for handling one event.
 struct Step<'a> {
     config: &'a ThreePhaseCommit,
@@ -514,7 +525,8 @@ impl Protocol for ThreePhaseCommit {
             Delta::Decide(transaction, commit) => {
                 stable.begun.remove(&transaction);
                 stable.records.outcomes.remember(transaction, commit);
-                stable.told.remember(request_id(transaction), commit);
+                let reported_outcomes = &mut stable.told;
+                reported_outcomes.remember(request_id(transaction), commit);
             }
         }
     }

@@ -16,7 +16,7 @@ impl ThreePhaseCommit {
         if !self.is_coordinator(state.me) {
             return state.records.in_brief(self.spec.coordinator);
         }
-        let reported_outcomes = &state.told;
+        let reported_outcomes = state.reported_outcomes();
         let (finished, _committed) = reported_outcomes.counts();
         let in_progress = &state.drives;
         let undecided = in_progress.len() + state.recovering.len();
@@ -85,7 +85,7 @@ impl ThreePhaseCommit {
             ));
         }
         rows.extend(recovering_rows(state));
-        let reported_outcomes = &state.told;
+        let reported_outcomes = state.reported_outcomes();
         rows.push(("outcomes", reported_outcomes.in_words()));
         rows
     }

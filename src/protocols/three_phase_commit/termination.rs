@@ -100,9 +100,10 @@ impl Step<'_> {
     /// recording.
     pub(super) fn reject_earlier_round(&mut self, node: u16, transaction: CallId, phase: Phase) {
         self.out.ignore(Reason::Superseded);
+        let replies_to_earlier_rounds = !self.out.has_rules_of_0_7();
         if let Some(&joined) = self.state.obeyed.get(&transaction)
             && !self.config.is_coordinator(node)
-            && !self.out.has_rules_of_0_7()
+            && replies_to_earlier_rounds
         {
             self.send(
                 node,
@@ -230,7 +231,7 @@ impl Step<'_> {
     pub(super) fn recover(&mut self) {
         let in_doubt: Vec<CallId> = self.state.recovering.keys().copied().collect();
         for transaction in in_doubt {
-            // Report the logged vote to the trace. The node may have crashed before it did so.
+            // Report the logged vote to the trace. The node may have crashed before reporting it.
             if self.state.records.prepared.contains_key(&transaction) {
                 self.out.note(ProtocolEvent::TransactionVoted { transaction, yes: true });
             }
@@ -294,7 +295,8 @@ impl Step<'_> {
     /// thousands of transactions, so `recall` also covers old ones, and presumes an abort if it
     /// finds no commit. Replays of old recordings consult only the recent outcomes.
     pub(super) fn known_outcome(&self, transaction: CallId) -> KnownOutcome {
-        if self.out.has_rules_of_0_7() {
+        let only_knows_recent = self.out.has_rules_of_0_7();
+        if only_knows_recent {
             self.state.records.outcomes.of(transaction)
         } else if self.is_undecided(transaction) {
             KnownOutcome::Nothing

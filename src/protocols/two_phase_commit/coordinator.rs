@@ -47,7 +47,7 @@ impl Step<'_> {
         // If the request already has an outcome, repeat it. With `idempotency` off, a retry runs as
         // a new transaction instead, and only a network duplicate of the first attempt is caught
         // here.
-        let reported_outcome = self.state.told.of(request_id(call));
+        let reported_outcome = self.state.reported_outcomes().of(request_id(call));
         let skips_deduplication = call.attempt > 1 && !self.config.spec.idempotency;
         if reported_outcome != KnownOutcome::Nothing && !skips_deduplication {
             self.out.ignore_duplicate(call);
@@ -156,7 +156,7 @@ impl Step<'_> {
     fn log_decision(&mut self, transaction: CallId, decision: Decision) -> WriteId {
         let is_commit = decision == Decision::Commit;
         self.state.records.outcomes.remember(transaction, is_commit);
-        self.state.told.remember(request_id(transaction), is_commit);
+        self.state.reported_outcomes_mut().remember(request_id(transaction), is_commit);
         self.out.save(if is_commit {
             Delta::Commit(transaction)
         } else {
@@ -191,10 +191,11 @@ impl Step<'_> {
     /// or earlier.
     fn abort_after_timeout(&mut self, transaction: CallId) {
         self.stop_collecting_votes(transaction);
-        if self.out.has_rules_of_0_7() {
-            self.send_then_log_abort(transaction, None);
-        } else {
+        let logs_first = !self.out.has_rules_of_0_7();
+        if logs_first {
             self.log_then_send_abort(transaction);
+        } else {
+            self.send_then_log_abort(transaction, None);
         }
         self.reject_request(transaction);
     }

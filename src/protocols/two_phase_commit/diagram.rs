@@ -17,7 +17,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         coordinator,
         undecided: state.active.keys().copied().collect(),
         progress: &|transaction| coordinator_progress(protocol, state, transaction),
-        reported_outcomes: &state.told,
+        reported_outcomes: state.reported_outcomes(),
         records: &|node| &states.state(node).records,
         deferred_events: &|node| &states.state(node).unsaid,
         // Unlike in three-phase commit, the participants cannot replace a silent coordinator.

@@ -313,6 +313,17 @@ pub struct State {
     pub unsaid: DeferredEvents,
 }
 
+impl State {
+    /// Returns the outcomes that the coordinator has reported to clients, by request ID.
+    const fn reported_outcomes(&self) -> &Outcomes {
+        &self.told
+    }
+
+    const fn reported_outcomes_mut(&mut self) -> &mut Outcomes {
+        &mut self.told
+    }
+}
+
 /// Context for handling one event.
 struct Step<'a> {
     config: &'a TwoPhaseCommit,
@@ -471,7 +482,8 @@ impl Protocol for TwoPhaseCommit {
                     stable.committed.insert(transaction);
                 }
                 stable.records.outcomes.remember(transaction, is_commit);
-                stable.told.remember(request_id(transaction), is_commit);
+                let reported_outcomes = &mut stable.told;
+                reported_outcomes.remember(request_id(transaction), is_commit);
             }
             Delta::Forget(transaction) => {
                 stable.committed.remove(&transaction);

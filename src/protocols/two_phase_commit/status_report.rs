@@ -14,7 +14,7 @@ impl TwoPhaseCommit {
         if !self.is_coordinator(state.me) {
             return state.records.in_brief(self.spec.coordinator);
         }
-        let reported_outcomes = &state.told;
+        let reported_outcomes = state.reported_outcomes();
         let (ended, _committed) = reported_outcomes.counts();
         NodeStatus {
             role: Role::Coordinator,
@@ -59,7 +59,7 @@ impl TwoPhaseCommit {
             let votes = format!("{} of {} yes", active.yes.len(), self.participant_count());
             lines.push(("votes", format!("{}: {votes}", transaction_name(*transaction))));
         }
-        let reported_outcomes = &state.told;
+        let reported_outcomes = state.reported_outcomes();
         lines.push(("outcomes", reported_outcomes.in_words()));
         Report { glance: self.status_summary(state), rows: lines, ..Report::default() }
     }

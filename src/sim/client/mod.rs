@@ -438,7 +438,7 @@ pub enum ClientReport {
     },
     /// A mechanism, such as a circuit breaker or retry budget, suppressed an attempt.
     Spared {
-        /// The ID of the request. Its attempt number is that of the attempt that was suppressed.
+        /// The ID of the request, with the number of the suppressed attempt.
         call: CallId,
         /// Name of the fault-tolerance mechanism that suppressed the attempt, such as `retry
         /// budget`.

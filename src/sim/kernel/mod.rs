@@ -170,7 +170,7 @@ impl Kernel {
             program: setup.program,
             is_service_graph: setup.is_service_graph,
             rng,
-            nodes: vec![Node::new(setup.disk.mood); setup.node_count],
+            nodes: vec![Node::new(setup.disk.durability()); setup.node_count],
             topology: setup.topology,
             network: setup.network,
             disk: setup.disk,

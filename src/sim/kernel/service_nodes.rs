@@ -210,7 +210,7 @@ impl Kernel {
     }
 
     /// If the sender or receiver of a message has taken its network links down, returns the trace
-    /// event at which it did so. The caller must then drop the message. Returns `None` for an
+    /// event that reported this. The caller must then drop the message. Returns `None` for an
     /// operator's command, which is typed at the console and so does not need the network.
     pub(super) fn link_down(&self, envelope: &Envelope) -> Option<EventId> {
         let mut ends = [envelope.from, envelope.to].into_iter().filter(|end| end.is_node());

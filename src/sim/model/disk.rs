@@ -30,6 +30,12 @@ pub struct DiskSpec {
     pub mood: CrashDurability,
 }
 
+impl DiskSpec {
+    pub(crate) const fn durability(&self) -> CrashDurability {
+        self.mood
+    }
+}
+
 impl Default for DiskSpec {
     fn default() -> DiskSpec {
         DiskSpec { sync: Latency::Fixed(Span::micros(500)), mood: CrashDurability::Durable }
@@ -191,8 +197,9 @@ impl<P: Protocol> Disk<P> {
     pub fn crash(&mut self, now: Instant) -> u64 {
         self.settle(now);
         let written = self.written();
-        self.kept_up_to = (self.mood == CrashDurability::Durable).then_some(written);
-        let lost_writes = match self.mood {
+        let durability = self.mood;
+        self.kept_up_to = (durability == CrashDurability::Durable).then_some(written);
+        let lost_writes = match durability {
             CrashDurability::Durable => {
                 self.sync(written);
                 0

@@ -155,8 +155,8 @@ pub(crate) enum Reaction {
     Stores {
         is_newer: bool,
     },
-    /// The node compares the timestamp of the received value with that of the different value that
-    /// it has `held`. On a tie, the numbers of their coordinators decide.
+    /// The node has received a value that differs from its stored one (`held`), and compares their
+    /// timestamps. On a tie, the numbers of their coordinators decide.
     ComparesTimestamps {
         held: u64,
         is_newer: bool,
@@ -259,7 +259,7 @@ pub(crate) enum Reason {
     Recovering,
 }
 
-/// A value that a Paxos acceptor has accepted, and the ballot in which it did so.
+/// A value that a Paxos acceptor has accepted, and the ballot it was accepted in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AcceptedValue {
     pub value: u64,

@@ -97,7 +97,8 @@ impl Step<'_> {
         }
         if self.state.decided < decided {
             self.out.react(Reaction::AsksToCatchUp);
-            self.send(from, Message::Ask { first: self.state.decided + 1 });
+            let catch_up_request = Message::Ask { first: self.state.decided + 1 };
+            self.send(from, catch_up_request);
         }
         self.out.react(Reaction::HearsLeader);
     }
@@ -133,7 +134,8 @@ impl Step<'_> {
         let no_slot_limit = u64::MAX; // Unlike in a promise, every entry here is decided.
         self.learn_decided(entries, no_slot_limit);
         if self.state.decided > decided_before && entries.as_slice().len() >= TAUGHT_MAX {
-            self.send(from, Message::Ask { first: self.state.decided + 1 });
+            let catch_up_request = Message::Ask { first: self.state.decided + 1 };
+            self.send(from, catch_up_request);
         }
     }
 

@@ -169,7 +169,8 @@ fn describe_choice(moment: &Moment<'_>, value: Value, remark: &str) -> String {
     }
 }
 
-/// Describes the round whose ballot the screen is following, or else that with the highest ballot.
+/// Describes the round whose ballot the screen is following. Falls back to the round with the
+/// highest ballot.
 fn describe_round(moment: &Moment<'_>, states: &States<'_>) -> Option<String> {
     let rounds =
         moment.correct_nodes().filter_map(|node| Some((node, states.state(node).round.as_ref()?)));

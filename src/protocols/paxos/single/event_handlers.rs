@@ -268,8 +268,8 @@ impl Step<'_> {
         self.choose_value(ballot, Some(HighestReport { proposal, acceptor, has_rival }));
     }
 
-    /// Returns an acceptor that is known to have accepted `proposal`: the `sender` of the latest
-    /// promise, which reported `reported`, or else this node.
+    /// Returns an acceptor that is known to have accepted `proposal`. This is `sender` if its
+    /// promise has just `reported` that proposal. Otherwise it is this node, if it has accepted it.
     fn acceptor_of(
         &self,
         proposal: Proposal,
@@ -285,8 +285,8 @@ impl Step<'_> {
         }
     }
 
-    /// Picks the value to propose: that of the highest-numbered reported proposal, or the oldest
-    /// waiting write if none was reported (P2c, §2.2).
+    /// Picks the value of the highest-numbered reported proposal. If none was reported, picks the
+    /// oldest waiting write (P2c, §2.2).
     fn choose_value(&mut self, ballot: Ballot, highest: Option<HighestReport>) {
         let own_value = self.state.waiting.iter().find_map(|request| match request.op {
             Op::Write { key, value } => Some(Value { call: request.call, key, value }),

@@ -206,12 +206,8 @@ impl ActiveFaults {
             FaultPrimitive::Omit { way, rate, .. } => {
                 self.omissions.push(Omission { fault, applied, direction: way, rate });
             }
-            FaultPrimitive::Disk { mood, .. } => {
-                self.durability_faults.push(ActiveDurabilityFault {
-                    fault,
-                    applied,
-                    durability: mood,
-                });
+            FaultPrimitive::Disk { mood: durability, .. } => {
+                self.durability_faults.push(ActiveDurabilityFault { fault, applied, durability });
             }
             FaultPrimitive::Write { trouble, .. } => {
                 self.write_faults.push(ActiveWriteFault { fault, applied, kind: trouble });

@@ -62,7 +62,7 @@ pub(crate) struct Route {
 
 impl Kernel {
     /// Returns the address under which others know `who`. The second instance of an equivocating
-    /// node has an internal address, which maps to that of the node. Other addresses are unchanged.
+    /// node has an internal address, which maps to the node's address. Others are unchanged.
     pub(crate) fn public_address(&self, who: Address) -> Address {
         if who.is_node() && who.index() >= self.node_count {
             let instance =
@@ -187,7 +187,7 @@ impl Kernel {
         self.program.disk_mut(index).crash_in(CrashDurability::Wiped, self.now);
         // The replacement has no faults whose healing could restart or resume it. Its incarnation
         // number cancels scheduled restarts, disk completions and unfinished work.
-        let mut retired = Node::new(self.disk.mood);
+        let mut retired = Node::new(self.disk.durability());
         retired.is_retired = true;
         retired.incarnation = self.nodes[index].incarnation + 1;
         let old = std::mem::replace(&mut self.nodes[index], retired);

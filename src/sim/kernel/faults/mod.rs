@@ -299,7 +299,7 @@ impl Kernel {
         // above may restart the node, which must boot from the disk as the fault left it.
         let node = &mut self.nodes[who.index()];
         node.faults.durability_faults.retain(|active| active.fault != fault);
-        let default_durability = self.disk.mood;
+        let default_durability = self.disk.durability();
         node.durability =
             node.faults.worst_durability().map_or(default_durability, |active| active.durability);
         // No fault impairs the node any more, but a service may still be degraded by itself.

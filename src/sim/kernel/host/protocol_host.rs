@@ -105,8 +105,9 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         let crashed = std::mem::replace(&mut instance.state, booted);
         // A write can survive a crash without having been acknowledged. Let the protocol trace the
         // events that were waiting for such writes. Runs recorded with release 0.7.0 omit them.
+        let reports_kept_writes = !self.outbox.has_rules_of_0_7();
         if let Some(write_id) = instance.disk.kept_up_to()
-            && !self.outbox.has_rules_of_0_7()
+            && reports_kept_writes
         {
             protocol.report_kept_writes(&crashed, write_id, &mut self.outbox);
         }
