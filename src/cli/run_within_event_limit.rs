@@ -5,7 +5,7 @@
 //! trial of the runs in one kind of file, and fails if any of them does not fit.
 //!
 //! The limit is `MOVES_MAX` events. [`advance`] runs a session whose result the caller needs, and
-//! [`require_fit`] only tests a scenario.
+//! [`require_within_limit`] only tests a scenario.
 
 use crate::cli::output::progress_line::set_task;
 use crate::cli::{CliError, Result};
@@ -67,7 +67,12 @@ pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Resu
 
 /// Refuses a scenario that would reach the event limit. The trial run has no oracles and keeps no
 /// trace, so it costs a fraction of the run that it guards.
-pub(super) fn require_fit(name: &str, scenario: &Scenario, seed: u64, until: Span) -> Result<()> {
+pub(super) fn require_within_limit(
+    name: &str,
+    scenario: &Scenario,
+    seed: u64,
+    until: Span,
+) -> Result<()> {
     let until = Instant(until.0);
     let mut sink = TraceSink::new(TraceLevel::Milestones);
     let world = build_simulation::world(scenario, seed, &mut sink);
@@ -90,58 +95,78 @@ fn run_batch(driver: &mut Driver, sink: &mut TraceSink, until: Instant) -> Batch
     BatchEnd::Paused(driver.position().at)
 }
 
-/// Applies [`require_fit`] to each *what-if* of a scenario file: a rerun with changed settings.
-pub(super) fn require_what_ifs_fit(name: &str, file: &ScenarioFile, seed: u64) -> Result<()> {
+/// Applies [`require_within_limit`] to each *what-if* of a scenario file: a rerun with changed
+/// settings.
+pub(super) fn require_what_ifs_within_limit(
+    name: &str,
+    file: &ScenarioFile,
+    seed: u64,
+) -> Result<()> {
     for what_if in &file.what_if {
         let scenario = &what_if.scenario;
-        require_fit(&format!("{name}: {}", what_if.change), scenario, seed, scenario.until)?;
+        require_within_limit(
+            &format!("{name}: {}", what_if.change),
+            scenario,
+            seed,
+            scenario.until,
+        )?;
     }
     Ok(())
 }
 
-pub(super) fn require_incident_fit(name: &str, incident: &Incident, seed: u64) -> Result<()> {
-    require_fit(name, incident.scenario(), seed, incident.scenario().until)?;
+pub(super) fn require_incident_within_limit(
+    name: &str,
+    incident: &Incident,
+    seed: u64,
+) -> Result<()> {
+    require_within_limit(name, incident.scenario(), seed, incident.scenario().until)?;
     for (index, what_if) in incident.what_ifs.iter().enumerate() {
         if let Ok(scenario) = incident.scenario_with(&[index]) {
-            require_fit(&format!("{name}: {}", what_if.name), &scenario, seed, scenario.until)?;
+            require_within_limit(
+                &format!("{name}: {}", what_if.name),
+                &scenario,
+                seed,
+                scenario.until,
+            )?;
         }
     }
     Ok(())
 }
 
-/// Applies [`require_fit`] to each run of a lesson. A lesson in the course format lists its runs
-/// itself. Any other has one scenario, which its comparison steps rerun with other settings.
-pub(super) fn require_lesson_fit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
+/// Applies [`require_within_limit`] to each run of a lesson. A lesson in the course format lists
+/// its runs itself. Any other has one scenario, which its comparison steps rerun with other
+/// settings.
+pub(super) fn require_lesson_within_limit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
     if let Some(course_lesson) = lesson.course_lesson() {
-        return require_course_lesson_fit(name, &course_lesson);
+        return require_course_lesson_within_limit(name, &course_lesson);
     }
 
     let base = lesson.scenario.scenario();
-    require_fit(name, base, seed, base.until)?;
+    require_within_limit(name, base, seed, base.until)?;
     for step in &lesson.beats {
         let LessonStep::Compare(comparison) = step else { continue };
         for run in &comparison.runs {
             if let Some(settings) = &run.with
                 && let Ok(changed) = overrides::set(base, settings)
             {
-                require_fit(name, &changed, seed, changed.until)?;
+                require_within_limit(name, &changed, seed, changed.until)?;
             }
         }
     }
     Ok(())
 }
 
-fn require_course_lesson_fit(name: &str, course_lesson: &CourseLesson) -> Result<()> {
+fn require_course_lesson_within_limit(name: &str, course_lesson: &CourseLesson) -> Result<()> {
     for run in course_lesson.runs() {
-        require_fit(name, &run.scenario, run.seed, run.length)?;
+        require_within_limit(name, &run.scenario, run.seed, run.length)?;
     }
     Ok(())
 }
 
-/// Applies [`require_fit`] to each run and variant of a talk, as far as its steps play it.
-pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
+/// Applies [`require_within_limit`] to each run and variant of a talk, as far as its steps play it.
+pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
     if let Some(course_lesson) = talk.lesson_deck().as_ref().and_then(|deck| deck.course_lesson()) {
-        return require_course_lesson_fit(name, course_lesson);
+        return require_course_lesson_within_limit(name, course_lesson);
     }
 
     // A step can play variants of its run, with other settings or commands, beside the run.
@@ -150,7 +175,7 @@ pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
             if let Ok(varied_talk) = talk.with_variant(index, variant)
                 && let Some(run) = varied_talk.run(&step.run)
             {
-                require_fit(name, run.scenario(), run.seed, step_end(step))?;
+                require_within_limit(name, run.scenario(), run.seed, step_end(step))?;
             }
         }
     }
@@ -163,7 +188,7 @@ pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
         if scenario.script().next().is_some() {
             until = until.max(scenario.until);
         }
-        require_fit(name, scenario, run.seed, until)?;
+        require_within_limit(name, scenario, run.seed, until)?;
     }
     Ok(())
 }

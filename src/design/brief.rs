@@ -58,7 +58,7 @@ pub(crate) struct Brief {
     /// A design that survives every attack, as settings such as `timeout=600ms pre-vote=on`. A
     /// defeat is explained by comparison with it.
     pub(super) solution: String,
-    pub options: Vec<Setting>,
+    pub options: Vec<DesignOption>,
     /// The fields of a scenario, with placeholders.
     template: String,
     /// The template variables that apply unless a chosen value or the attack sets them.
@@ -68,18 +68,18 @@ pub(crate) struct Brief {
     pub attacks: Vec<Attack>,
     pub hints: Vec<String>,
     /// The design that most people try first. It must fail.
-    #[cfg_attr(not(test), expect(dead_code, reason = "the long sweep reads it"))]
+    #[cfg_attr(not(test), expect(dead_code, reason = "only the tests read it"))]
     pub(super) obvious: Choices,
     /// Choices that are known to be unsafe. No design that contains one may pass.
     #[serde(default)]
-    #[cfg_attr(not(test), expect(dead_code, reason = "the long sweep reads it"))]
+    #[cfg_attr(not(test), expect(dead_code, reason = "only the tests read it"))]
     pub(super) known_unsafe: Vec<Choices>,
 }
 
 /// One option of a design. In the template, `$` and its name give the name of the chosen value.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Setting {
+pub(crate) struct DesignOption {
     pub name: String,
     /// One sentence on what the option does.
     pub about: String,
@@ -100,13 +100,20 @@ pub(crate) struct Value {
     /// `nodes` has its third value, and 2 otherwise.
     #[serde(default)]
     cost_by: Option<(String, Vec<u32>)>,
-    /// The ways in which this value can cause a defeat: the symptom that the run must show, and a
-    /// sentence that explains the mechanism.
+    /// See [`Value::failure_modes`].
     #[serde(default)]
     pub loses: Vec<(Symptom, String)>,
     /// The template variables that this value sets.
     #[serde(default)]
     set: Variables,
+}
+
+impl Value {
+    /// Lists the ways in which this value can cause a defeat: the symptom that the run must show,
+    /// and a sentence that explains the mechanism.
+    pub fn failure_modes(&self) -> &[(Symptom, String)] {
+        &self.loses
+    }
 }
 
 /// A set of faults that a design must survive.
@@ -204,7 +211,8 @@ impl Brief {
         (0..self.options.len()).map(|option| self.option_cost(design, option)).sum()
     }
 
-    /// Returns the first design, changed by settings such as `nodes=5`.
+    /// Returns the first design, changed by `settings`. A setting is text that chooses a value for
+    /// an option, such as `nodes=5`.
     pub fn design<'a>(&self, settings: impl Iterator<Item = &'a str>) -> Result<Design, String> {
         let mut design = self.first_design();
         for setting in settings.flat_map(|list| list.split([',', ';'])) {

@@ -283,7 +283,7 @@ fn check_addresses(
     }
 }
 
-/// Rejects the first name that is not an address, such as that of a service which does not exist.
+/// Rejects the first name that is not an address, such as the name of an unknown service.
 fn check_names(field: &'static str, names: &[String]) -> Result<(), InvalidFault> {
     let Some(index) = names.iter().position(|name| name.parse::<Address>().is_err()) else {
         return Ok(());

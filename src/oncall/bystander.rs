@@ -251,7 +251,7 @@ impl CallStats {
             return Some(Symptom::Errors);
         }
         // The p99 of fewer than 100 calls is the slowest of them. It stands out if it exceeds both
-        // the SLO and twice that of the peer.
+        // the SLO and twice the peer's slowest call.
         let is_slow = self.calls < 100 && self.slowest > SLO.max(Span(2 * peer.slowest.0));
         is_slow.then_some(Symptom::Latency)
     }

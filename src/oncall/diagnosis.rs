@@ -198,8 +198,8 @@ impl Procedure<'_> {
             return;
         }
 
-        // Name the smaller side as the partitioned nodes or, if the sides are equal, that of
-        // `node`.
+        // Name the smaller side as the partitioned nodes. If the sides are equal, name the side
+        // that contains `node`.
         let smaller_side =
             if other_side.len() < same_side.len() { other_side.clone() } else { same_side };
         self.conclude(Class::Partition, smaller_side, Clue::Partitioned { node, other_side });

@@ -144,7 +144,7 @@ impl History {
         results.filter(move |result| result.class == class).map(|result| result.is_right)
     }
 
-    /// Returns the level for the next case. It is that of the last case, or one higher or lower
+    /// Returns the level for the next case: the same as the last case, or one higher or lower
     /// after a streak of right or wrong cases at that level.
     pub fn level(&self) -> Level {
         let Some(last) = self.plays.last() else { return Level::One };

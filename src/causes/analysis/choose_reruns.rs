@@ -121,8 +121,8 @@ impl CauseAnalysis {
     }
 
     /// Removes the causes of an internal error that only changed which node leads. For example,
-    /// without F1 another node leads, and so F2 hits a mere follower. F1 is no cause if the error
-    /// recurs once F2 is moved to that leader. The last remaining cause is always kept.
+    /// without F1 another node leads, and so F2 hits a mere follower. F1 is not a cause if the
+    /// error recurs once F2 is moved to that leader. The last remaining cause is always kept.
     fn remove_coincidences(
         &self,
         causes: &mut Causes,

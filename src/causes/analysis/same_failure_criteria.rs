@@ -98,7 +98,7 @@ impl FailureWindow {
         FailureWindow { harm: Some(harm), period, cutoff, last_harm: last, until }
     }
 
-    /// Chooses the kind of harm by which to compare reruns, normally that of `finding`. If only one
+    /// Chooses the kind of harm to compare reruns by, normally the kind in `finding`. If only one
     /// or two requests failed while many were slow, returns `Harm::Slow`, because so few failures
     /// may be chance.
     fn choose_harm(finding: &Finding, also: &[Finding]) -> Option<Harm> {

@@ -188,7 +188,7 @@ pub(crate) enum ConditionKind {
 /// How long an impaired instance stays in rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stay {
-    /// From the start of the impairment until its end, or that of the run.
+    /// From the start of the impairment until it ends or the run ends.
     Throughout,
     /// From the start of the impairment until a caller takes the instance out.
     UntilRemoved,

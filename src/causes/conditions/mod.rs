@@ -2,7 +2,7 @@
 //!
 //! A [`ConditionDetector`] passes each trace record to the [`rules`], which write conditions to a
 //! log. A rule states only what it observed. Whether a condition explains a failure is decided by
-//! [`select_relevant`], which compares the log with that of a rerun without the faults. It groups
+//! [`select_relevant`], which compares the logs of the run and of a fault-free rerun. It groups
 //! the relevant conditions into *steps*, each of which becomes one sentence of the explanation.
 //!
 //! A failure is either one *violation*, such as a stale read, or an *outage*. An outage consists of

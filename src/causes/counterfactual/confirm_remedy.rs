@@ -176,7 +176,7 @@ impl Comparison<'_> {
         if increases.any(|effect| is_more_serious(effect.harm, worst_allowed)) {
             return true;
         }
-        // Ending a stall is no fix if requests fail instead.
+        // A change that ends a stall does not count as a fix if requests fail instead.
         matches!(harm, Harm::Stalled(_)) && self.has_more_failed_requests()
     }
 
@@ -293,7 +293,7 @@ impl Comparison<'_> {
     }
 
     /// Lists the `harm_amount` with each seed. These amounts decide whether a change helps. A
-    /// failed request also counts as slow here, so making slow requests fail is no improvement.
+    /// failed request also counts as slow here, so making slow requests fail gains nothing.
     fn effect_by_seed(&self, harm: Harm) -> impl Iterator<Item = Effect> {
         zip(self.before, self.after).map(move |(unchanged, changed)| Effect {
             harm,

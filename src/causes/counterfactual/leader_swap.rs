@@ -102,7 +102,8 @@ impl RemainingFault<'_> {
         targets.any(|nodes| nodes.contains(&node))
     }
 
-    /// Returns the current leaders of the two runs if they differ, or else their successors.
+    /// Returns the current leaders of the two runs if they differ. Otherwise returns the next
+    /// leaders, if those differ.
     fn differing_leaders(&self) -> Option<LeaderPair> {
         LeaderPair::of(self.in_run.current, self.in_rerun.current)
             .or_else(|| LeaderPair::of(self.in_run.next, self.in_rerun.next))

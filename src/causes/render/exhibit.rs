@@ -42,7 +42,7 @@ pub(crate) enum Exhibit {
         /// The requests to search, each with its start time.
         requests: Vec<(Request, Instant)>,
         nodes: Vec<Address>,
-        /// Whether the sentence is about slowness, of which a lost message is no example.
+        /// Whether the sentence is about slowness. A lost message does not illustrate slowness.
         is_delay: bool,
         /// The start of a state that needs all of `nodes`. If no request meets them all, their
         /// first losses from then on are drawn instead.

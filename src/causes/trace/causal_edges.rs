@@ -208,7 +208,7 @@ impl<'a> CausalGraph<'a> {
                 CausalParent::LackOf(_) => self.missing_message_edge(cause, expiry, wait),
             };
             let Some(edge) = edge else { continue };
-            // If a client timed out on n1 while n1 was down, a crash of n2 is no direct cause.
+            // If a client timed out on n1 while n1 was down, a crash of n2 is not a direct cause.
             let is_unrelated_stop = stopped_recipient
                 .is_some_and(|recipient| is_state_change_of_other_node(cause, recipient));
             edges.push(if is_unrelated_stop { Edge::indirect(edge.cause) } else { edge });

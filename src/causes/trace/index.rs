@@ -204,7 +204,7 @@ impl Index {
                 self.transactions.push(record.id);
             }
             EventKind::Noted(event) if changes_membership(event) => self.lists.push(record.id),
-            // The first boot has no cause, and is no restart.
+            // The first boot has no cause, and is not a restart.
             EventKind::Booted if !record.because.is_empty() => {
                 push(&mut self.boots, node, record.id);
             }

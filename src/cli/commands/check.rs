@@ -21,7 +21,8 @@ use crate::cli::files::{self, FolderSearch, Skip};
 use crate::cli::output::progress_line::{note_if_slow, set_task};
 use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::run_within_event_limit::{
-    require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
+    require_incident_within_limit, require_lesson_within_limit, require_talk_within_limit,
+    require_what_ifs_within_limit, require_within_limit,
 };
 use crate::cli::{
     BAD_INPUT, CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, print, print_error,
@@ -259,7 +260,7 @@ impl IncidentResult {
 fn run_incident(name: &str, text: &str, chosen_seed: Option<u64>) -> Result<IncidentResult> {
     let incident = incidents::read(name, text)?;
     let seed = chosen_seed.unwrap_or(incident.seed);
-    require_incident_fit(name, incident, seed)?;
+    require_incident_within_limit(name, incident, seed)?;
 
     set_task(&format!("Comparing {name} and its what-ifs with their expected results"));
     let scenario = incident.scenario();
@@ -271,7 +272,7 @@ fn run_incident(name: &str, text: &str, chosen_seed: Option<u64>) -> Result<Inci
 /// Prints a lesson's warnings and errors, except the last error, which it returns.
 fn validate_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
     if let Ok(lesson) = lessons::read_lesson(name, text) {
-        require_lesson_fit(name, &lesson, seed)?;
+        require_lesson_within_limit(name, &lesson, seed)?;
         if let Some(problem) = unknown_next_lesson(&lesson) {
             print_error(&problem.warning(name, text));
         }
@@ -319,7 +320,7 @@ fn unknown_next_lesson(lesson: &Lesson) -> Option<Problem> {
 
 fn examine_talk(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
     let talk = read_talk(name, text)?;
-    require_talk_fit(name, &talk)?;
+    require_talk_within_limit(name, &talk)?;
 
     set_task(&format!("Rehearsing the talk {name}"));
     let (_, problems) = talk_rehearsal::rehearsal(&talk, seed);
@@ -339,8 +340,8 @@ fn examine_scenario(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
     for problem in &setting_warnings {
         print_error(&problem.clone().warning(name, text));
     }
-    require_fit(name, &file.scenario, seed, file.scenario.until)?;
-    require_what_ifs_fit(name, &file, seed)?;
+    require_within_limit(name, &file.scenario, seed, file.scenario.until)?;
+    require_what_ifs_within_limit(name, &file, seed)?;
 
     set_task(&format!("Checking the guarantees of {name}"));
     let session = run_to_end(file.scenario, seed);

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use crate::cli::output::incident_report;
 use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
-use crate::cli::run_within_event_limit::require_fit;
+use crate::cli::run_within_event_limit::require_within_limit;
 use crate::cli::{Result, core_count, print, print_json_line, resolve_run_argument};
 use crate::english;
 use crate::experiments;
@@ -66,7 +66,7 @@ fn find_incident(name: &str) -> Result<Option<&'static Incident>> {
 /// Runs the experiment that compares an incident with each of its what-ifs, and prints the results.
 fn run_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
     let scenario = incident.scenario();
-    require_fit(&args.name, scenario, args.seed, scenario.until)?;
+    require_within_limit(&args.name, scenario, args.seed, scenario.until)?;
 
     let measure = |_: &_, trials: &_| incident_what_ifs::measure(incident, trials);
     let mut outcome = incident_what_ifs::EXPERIMENT.run_with(

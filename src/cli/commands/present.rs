@@ -11,7 +11,9 @@ use std::process::ExitCode;
 
 use crate::cli::output::text_layout::{paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, read_text, require_kind};
-use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
+use crate::cli::run_within_event_limit::{
+    require_incident_within_limit, require_talk_within_limit, require_within_limit,
+};
 use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print,
     print_error, talk_state,
@@ -104,7 +106,7 @@ fn can_resume(saved: &SavedTalk, name: &str) -> bool {
 pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
     let loaded = if token::is_meant(wanted) {
         let talk = from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?;
-        require_talk_fit("token", &talk)?;
+        require_talk_within_limit("token", &talk)?;
         NamedTalk { name: wanted.to_owned(), talk }
     } else if is_file(wanted) {
         let talk = talk_from_text(wanted, &read_text(wanted)?)?;
@@ -150,7 +152,7 @@ fn talk_from_text(file: &str, text: &str) -> Result<Talk> {
         from_replay_or_lesson::of_lesson(&read_lesson(file, text)?)
     } else if is_incident(text) {
         let incident = incidents::read(file, text)?;
-        require_incident_fit(file, incident, incident.seed)?;
+        require_incident_within_limit(file, incident, incident.seed)?;
         talks::from_incident::build_talk(incident)
     } else if is_saved_run(text) {
         talk_from_saved_run(file, text)?
@@ -158,7 +160,7 @@ fn talk_from_text(file: &str, text: &str) -> Result<Talk> {
         require_kind(file, text, "Talk")?;
         read_talk(file, text)?
     };
-    require_talk_fit(file, &talk)?;
+    require_talk_within_limit(file, &talk)?;
     Ok(talk)
 }
 
@@ -173,7 +175,7 @@ fn talk_from_saved_run(name: &str, text: &str) -> Result<Talk> {
         RunSource::Replay(replay) => Ok(from_replay_or_lesson::of_run(&replay)?),
         RunSource::Scenario(_, file) => {
             let seed = script::saved_seed(text).unwrap_or(script::SEED);
-            require_fit(name, &file.scenario, seed, file.scenario.until)?;
+            require_within_limit(name, &file.scenario, seed, file.scenario.until)?;
             Ok(talks::deck::of_script(file.scenario, seed))
         }
     }

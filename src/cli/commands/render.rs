@@ -127,7 +127,7 @@ fn find_theme(name: &str) -> Result<Theme> {
 }
 
 /// Refuses a file name with the extension of another image or video format. Any other name will do,
-/// such as that of a temporary file.
+/// such as a temporary file's name.
 fn require_extension(path: &Path, expected: &str) -> Result<()> {
     let found = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
     if found == expected {
@@ -139,7 +139,7 @@ fn require_extension(path: &Path, expected: &str) -> Result<()> {
         .into())
 }
 
-/// Says how to get a file with this extension, if it is that of an image or video format.
+/// Says how to get a file with this extension, if it belongs to an image or video format.
 fn conversion_advice(extension: &str) -> Option<String> {
     Some(match extension {
         "svg" | "cast" => format!("use --{extension} for that"),
@@ -303,7 +303,8 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     }
     let NamedTalk { name, talk } = present::load_talk(&args.what)?;
     let (from, to) = talk_range(args, &talk)?.into_inner();
-    idle_lines::warn_of_talk(&args.what, &talk, to.beat);
+    let last_step = to.beat;
+    idle_lines::warn_of_talk(&args.what, &talk, last_step);
 
     let mut state = args.open(Start::Talk(Box::new(Presenter::new(name, talk))));
     args.camera().record_talk(&mut state, (from, to), sink);
@@ -316,7 +317,8 @@ fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> 
     // With `--picture-only`, skip the title slide (`OPENS`) and start at the first step.
     let start = if args.picture_only { talk.numbered(1)? } else { TalkPosition::OPENS };
     if let Some(position) = &args.at {
-        let still = end_of_step(position.step(talk)?.beat);
+        let step_index = position.step(talk)?.beat;
+        let still = end_of_step(step_index);
         return Ok(still..=still);
     }
 
@@ -325,7 +327,10 @@ fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> 
         None => start,
     };
     let to = match &args.to {
-        Some(position) => end_of_step(position.step(talk)?.beat),
+        Some(position) => {
+            let step_index = position.step(talk)?.beat;
+            end_of_step(step_index)
+        }
         None => end_of_step(talk.beats.len() - 1),
     };
     if to < from {

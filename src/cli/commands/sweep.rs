@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::cli::output::text_layout::{paragraph, wrap_hanging};
 use crate::cli::resolve_run_argument::{Resolved, RunSource, SEED};
-use crate::cli::run_within_event_limit::require_fit;
+use crate::cli::run_within_event_limit::require_within_limit;
 use crate::cli::{
     CliError, Result, core_count, idle_lines, print, print_json_line, resolve_run_argument,
 };
@@ -68,7 +68,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 
     // Refuse a run that would exceed the event limit, and warn of script lines without effect.
     for scenario in sweep.scenarios() {
-        require_fit(&name, &scenario, seed, scenario.until)?;
+        require_within_limit(&name, &scenario, seed, scenario.until)?;
     }
     idle_lines::warn_of_scenarios(&args.what, sweep.scenarios(), seed);
     let results = sweep.run(&Trials { count: args.seeds, seed, threads: core_count() });

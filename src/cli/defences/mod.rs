@@ -45,7 +45,7 @@ pub(super) enum Defence {
     Ineffective(Switch),
     /// It is off, but the run is no worse for it.
     Off(Switch, WhyUnharmed),
-    /// It is off, and the run is worse for it. The activity is that of a rerun with it.
+    /// It is off, and the run is worse for it. The activity comes from a rerun with the defence on.
     Lacking(Switch, Option<Activity>, Regression),
 }
 
@@ -56,7 +56,7 @@ pub(super) enum WhyUnharmed {
     Mechanism(Switch, Option<Activity>, Regression),
     /// The timing was favourable. With this other seed, the run is worse without the defence.
     Timing(u64, Regression),
-    /// Other seeds do not need the defence either. The activity is that of a rerun with it.
+    /// Other seeds do not need the defence either. The activity comes from a rerun with it on.
     NotNeeded(Option<Activity>),
 }
 

@@ -74,7 +74,7 @@ fn without_tags(cell: &str) -> String {
     text
 }
 
-/// Returns whether the text between angle brackets is a tag, unlike that of `<ada@example.org>`.
+/// Returns whether the text between angle brackets is an HTML tag. `<ada@example.org>` is not.
 fn is_html_tag(tag: &str) -> bool {
     let Some(name) = tag.trim_matches('/').split_whitespace().next() else { return false };
     tag.len() < TAG_BYTES_MAX && name.bytes().all(|byte| byte.is_ascii_alphanumeric())

@@ -269,7 +269,8 @@ impl Handout<'_> {
         let step = &self.talk.beats[step_index];
         let final_screen = self.screens.iter().position(|screen| {
             let is_end_of_step = screen.stop.phase == Phase::Stands;
-            screen.stop.beat == step_index && is_end_of_step
+            let screen_step = screen.stop.beat;
+            screen_step == step_index && is_end_of_step
         });
         let Some(screen_index) = final_screen else { return String::new() };
         let screen = &self.screens[screen_index];

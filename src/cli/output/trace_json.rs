@@ -337,7 +337,7 @@ fn history_entry(record: &Record) -> Option<Value> {
         ClientReport::Called { call, op } => ("invoke", call, op, written_value(op)),
         ClientReport::GaveUp { call, op } => ("info", call, op, written_value(op)),
         ClientReport::Returned { call, op, outcome } => match outcome {
-            // A partial or cached response is encoded as a read of a sentinel, which is no value.
+            // A partial or cached response is encoded as a read of a sentinel, not a real value.
             Outcome::IN_PART | Outcome::OLD => ("ok", call, op, None),
             Outcome::Read(value) => ("ok", call, op, value),
             Outcome::Refused | Outcome::Busy => ("fail", call, op, written_value(op)),

@@ -2,7 +2,7 @@
 //!
 //! Each oracle (a property checker) ends the run with a `Verdict`. Its severity says what kind of
 //! property it checks: `Breach` for an invariant, `Failure` for a guarantee about requests, and
-//! `Deviation` for a tolerated error, which is no guarantee.
+//! `Deviation` for a tolerated error, which does not break a guarantee.
 
 use itertools::Itertools;
 

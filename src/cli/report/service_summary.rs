@@ -244,8 +244,8 @@ impl Services {
         }
     }
 
-    /// Returns the service level of all requests if their median latency at least doubled, and
-    /// otherwise that of the request group whose p99 latency rose most.
+    /// Returns the service level of all requests if their median latency at least doubled.
+    /// Otherwise picks the request group whose p99 latency rose most.
     fn most_slowed(&self) -> &GroupServiceLevel {
         let all = self.levels.overall();
         if percent_of_before(all.before.p50, all.during.p50) >= DOUBLED_PERCENT {

@@ -159,8 +159,8 @@ impl Sweep {
     }
 }
 
-/// Returns the most useful replay token for a cell: that of a failing variation if the sweep had an
-/// unexpected outcome, otherwise that of the scenario as written.
+/// Returns the most useful replay token for a cell. It replays a failing variation if the sweep had
+/// an unexpected outcome, and the scenario as written otherwise.
 pub fn best_token(cell: &Cell, sweep: Option<&Sweep>) -> String {
     match sweep.and_then(|sweep| sweep.unexpected_example(cell)) {
         Some(example) => example.token.clone(),

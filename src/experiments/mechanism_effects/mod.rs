@@ -209,7 +209,8 @@ impl Runs {
         let mut pilot = Trial::new(&base, trials.seed, TraceLevel::Nothing);
         pilot.run(Instant(INJECT_AT.0), |_, _| ControlFlow::Continue(()));
         let scene = pilot.world().scene();
-        let has_leader = scene.nodes.iter().any(|node| node.glance.role.leads());
+        let mut statuses = scene.nodes.iter().map(|node| &node.glance);
+        let has_leader = statuses.any(|status| status.role.leads());
         let target = if has_leader { Target::Leader } else { Target::Node(Address::Node(1)) };
 
         // Overload runs give the nodes request queues, which have mechanism switches of their own.

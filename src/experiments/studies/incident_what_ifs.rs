@@ -27,8 +27,8 @@ pub const SCENARIO: &str = incidents::INCIDENTS[0].0;
 
 /// The label of the result row for the incident as it happened, with no what-if applied.
 const UNCHANGED: &str = "as it happened";
-/// The column with the percentage of runs that ended while a measured duration, such as that of the
-/// outage, was still ongoing.
+/// The column with the percentage of runs that ended while a measured duration, such as the
+/// outage's length, was still ongoing.
 pub(crate) const UNFINISHED: &str = "unfinished_percent";
 
 /// The statistics that an incident file defines, measured in one run of that incident.

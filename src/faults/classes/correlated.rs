@@ -95,8 +95,8 @@ pub(crate) const fn falls_back_to_leader(of: &Target) -> bool {
     matches!(of, Target::All | Target::Chosen(_))
 }
 
-/// Returns a one-line description of the fault. The domain is given by its `name`, or as that of a
-/// `member`.
+/// Returns a one-line description of the fault. The domain is identified by its `name`, or by a
+/// `member` that it contains.
 pub(crate) fn label(
     domain: Domain,
     name: Option<&str>,
@@ -120,7 +120,7 @@ pub(crate) fn label(
     }
 }
 
-/// Plans the fault. The domain is given by its `name`, or as that of a `member`.
+/// Plans the fault. The domain is identified by its `name`, or by a `member` that it contains.
 pub(crate) fn plan(
     domain: Domain,
     name: Option<&str>,

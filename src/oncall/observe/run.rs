@@ -2,8 +2,6 @@
 //!
 //! It advances in *ticks* of half a second, after each of which the monitoring samples the nodes
 //! and evaluates its alerts.
-//!
-//! To *page* is to raise the first alert, which calls the learner.
 
 use super::recorder::Recorder;
 use super::requests::Requests;
@@ -78,8 +76,8 @@ impl Run {
         self.recorder.tick(self.driver.world(), &self.requests.traffic, self.now);
     }
 
-    /// Advances with only the requests being followed, and passes each record to `watch`. The
-    /// telemetry is not valid afterwards.
+    /// Advances to `until` with the monitoring off, and passes each record to `watch`. Only
+    /// `requests` is kept up to date, so the telemetry is not valid afterwards.
     pub(super) fn advance_unmonitored(
         &mut self,
         until: Instant,
@@ -100,7 +98,8 @@ impl Run {
         self.requests
     }
 
-    /// Runs until the first alert fires, but not beyond `until`. Returns when it fired.
+    /// Runs until the first alert fires and pages the learner, who is on call. Returns the time of
+    /// the page, or `None` if no alert fires by `until`.
     pub fn advance_to_page(&mut self, until: Instant) -> Option<Instant> {
         while self.recorder.page.is_none() && self.now < until {
             self.advance_one_tick();

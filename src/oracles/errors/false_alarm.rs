@@ -9,9 +9,10 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::state::ground_truth::Member;
 use crate::oracles::state::observed_health::{Cell, MonitorConfig};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{Address, ClientReport, EventKind, Instant, ProcessState, Record, Span};
+use crate::sim::{Address, ClientReport, EventKind, Instant, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -127,7 +128,7 @@ impl FalseAlarm {
         monitor: Address,
         detection_time: Span,
     ) -> bool {
-        let is_up = truth.member(node).is_some_and(|member| member.life == ProcessState::Up);
+        let is_up = truth.member(node).is_some_and(Member::is_up);
         if !is_up {
             return true;
         }

@@ -5,8 +5,9 @@
 
 use super::two_leaders::changes_leaders;
 use crate::oracles::display_names::Property;
+use crate::oracles::state::ground_truth::Member;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{Address, ProcessState, Record};
+use crate::sim::{Address, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -67,7 +68,7 @@ impl Oracle for NoLeader {
 
 /// Describes how the cluster lost its last leader.
 fn describe_loss(truth: &GroundTruth, leader: Address, epoch: u64) -> String {
-    let has_crashed = truth.member(leader).is_some_and(|member| member.life == ProcessState::Down);
+    let has_crashed = truth.member(leader).is_some_and(Member::is_crashed);
     let cause = if has_crashed { "crashed" } else { "stepped down" };
     // The role of a Byzantine node is not known, so it may be acting as leader. If there is one,
     // claim only that no correct node leads.

@@ -58,7 +58,7 @@ const ACKED_MAX: usize = 262_144;
 #[derive(Clone, Debug, Default)]
 struct NoLostWrite {
     acked: OrdMap<u64, Vector<Operation>>,
-    /// When each write that took effect more than once did so for the last time.
+    /// For each write that took effect more than once, the time of its last repetition.
     repeated_at: OrdMap<Request, Instant>,
     /// The highest epoch whose primary has finished its catch-up.
     latest_epoch: u64,

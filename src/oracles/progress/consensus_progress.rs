@@ -13,7 +13,7 @@
 //!   clears it when requests succeed again. A stall during a fault is reported, but tolerated.
 //! - Has the cluster failed to recover? It has if it still fails to serve a request after it has
 //!   had time to recover. The run's verdict then stays `Stalled`. Only an open or failed request
-//!   shows this: a period without requests is no evidence.
+//!   shows this: a period without requests proves nothing.
 
 mod pending_requests;
 

@@ -11,6 +11,7 @@ use super::{RECENT, TimedEvent, is_recovery};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_rounded;
 use crate::oracles::misbehaviour::newly_byzantine;
+use crate::oracles::state::ground_truth::Member;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -178,8 +179,7 @@ impl EventualAccuracy {
     /// Lists the suspicions in which both nodes are running and correct.
     fn false_suspicions(&self, truth: &GroundTruth) -> Vec<FalseSuspicion> {
         let is_correct = |node: Address| {
-            !self.byzantine.contains(&node)
-                && truth.member(node).is_some_and(|member| member.life == ProcessState::Up)
+            !self.byzantine.contains(&node) && truth.member(node).is_some_and(Member::is_up)
         };
         let mut false_suspicions = Vec::new();
         for (&(observer, suspect), &start) in &self.suspicions {

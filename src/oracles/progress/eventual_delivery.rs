@@ -187,7 +187,7 @@ impl EventualDelivery {
         if is_fault_free {
             return true;
         }
-        // A fault or a stopped node remains. That is no excuse between two unaffected nodes.
+        // A fault or a stopped node remains, but two unaffected nodes must still exchange updates.
         is_check_due && self.deliveries.is_overdue_between_healthy_nodes(truth, now)
     }
 
@@ -218,7 +218,7 @@ impl EventualDelivery {
             EventKind::Noted(ProtocolEvent::Holds(stored)) => {
                 let (_, writer) = stored.version;
                 self.partition_detector.record_write(node, writer, record.at);
-                self.one_way_detector.record_write(node, writer);
+                self.one_way_detector.record_delivery(node, writer);
                 self.deliveries.record_stored(record, node, stored);
             }
             // The node reports all the versions that it has, as it does after a restart.

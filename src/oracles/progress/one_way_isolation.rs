@@ -1,11 +1,13 @@
 //! Detects a node that cannot receive updates, or cannot send them.
 //!
 //! If keys are written often, each update that such a node misses or fails to spread is soon
-//! superseded, so none stays undelivered for long. The detector therefore adds up the time for
-//! which a node has had an update to receive or to send, since it last did so.
+//! superseded, so none stays undelivered for long. The detector therefore adds up the time that a
+//! node spends waiting, over all updates. For example, n3 misses ten updates in a row, and each is
+//! superseded after 1 s. Its wait to receive is then 10 s. The wait ends when n3 stores any update
+//! from another node.
 //!
-//! The eventual delivery oracle drives the detector. It calls `record_write` for each stored
-//! update, `sample` at intervals with the nodes that are waiting, and `overdue` to get the result.
+//! The eventual delivery oracle drives the detector. It calls `record_delivery` for each
+//! stored update, `sample` at intervals with the waiting nodes, and `overdue` to get the result.
 
 use std::collections::BTreeSet;
 
@@ -50,8 +52,9 @@ pub(super) struct OneWayDetector {
 }
 
 impl OneWayDetector {
-    /// Records that `receiver` stored a write from `writer`, which ends the wait of both.
-    pub fn record_write(&mut self, receiver: Address, writer: Address) {
+    /// Records that `receiver` stored an update that `writer` created. This shows that `receiver`
+    /// can receive and that `writer` can send. A node that stores its own update shows neither.
+    pub fn record_delivery(&mut self, receiver: Address, writer: Address) {
         if receiver != writer {
             self.waits.remove(&(receiver, WaitingTo::Receive));
             self.waits.remove(&(writer, WaitingTo::Send));

@@ -10,6 +10,7 @@ use super::TimedEvent;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_over_bound;
 use crate::oracles::misbehaviour::newly_byzantine;
+use crate::oracles::state::ground_truth::Member;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -184,7 +185,7 @@ impl StrongCompleteness {
             }
             // The node becomes an observer. If it is paused, its deadlines start when it resumes.
             EventKind::Noted(ProtocolEvent::Role { role: Role::Member, .. }) => {
-                if truth.member(node).is_some_and(|member| member.life == ProcessState::Paused) {
+                if truth.member(node).is_some_and(Member::is_paused) {
                     self.paused_observers.insert(node);
                 } else {
                     self.observers.entry(node).or_insert(record.at);

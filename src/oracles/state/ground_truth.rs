@@ -54,7 +54,20 @@ pub struct Member {
 impl Member {
     /// Returns whether the node is alive, that is, running or paused.
     pub fn lives(&self) -> bool {
-        self.life != ProcessState::Down
+        !self.is_crashed()
+    }
+
+    /// Returns whether the process is running: neither paused nor crashed.
+    pub(crate) const fn is_up(&self) -> bool {
+        matches!(self.life, ProcessState::Up)
+    }
+
+    pub(crate) const fn is_paused(&self) -> bool {
+        matches!(self.life, ProcessState::Paused)
+    }
+
+    pub(crate) const fn is_crashed(&self) -> bool {
+        matches!(self.life, ProcessState::Down)
     }
 
     /// Returns whether the node has ever reported a role, such as leader or follower.
@@ -71,7 +84,7 @@ impl Member {
     /// Returns `running` or `only paused`, for messages such as "n1 suspects n2, which is only
     /// paused". The node must not have crashed.
     pub const fn way_of_life(&self) -> &'static str {
-        if matches!(self.life, ProcessState::Paused) { "only paused" } else { "running" }
+        if self.is_paused() { "only paused" } else { "running" }
     }
 }
 
@@ -199,7 +212,7 @@ impl GroundTruth {
 
     /// Iterates over the paused or crashed nodes in address order.
     pub(crate) fn stopped_nodes(&self) -> impl Iterator<Item = Address> {
-        self.members().filter(|(_, member)| member.life != ProcessState::Up).map(|(node, _)| node)
+        self.members().filter(|(_, member)| !member.is_up()).map(|(node, _)| node)
     }
 
     /// Returns the live nodes that act as leader, in the order in which they became leader.
@@ -298,8 +311,8 @@ impl GroundTruth {
         !self.byzantine.contains(&node)
     }
 
-    /// Returns whether a fault affects `node` or one of its links, or did so within the last
-    /// `span`.
+    /// Returns whether a fault affects `node` or one of its links, either now or within the
+    /// last `span`.
     pub fn held_within(&self, node: Address, now: Instant, span: Span) -> bool {
         self.is_faulty(node)
             || self.last_healed.get(&node).is_some_and(|healed_at| now.since(*healed_at) < span)
@@ -426,7 +439,7 @@ impl GroundTruth {
 
     fn on_process_state(&mut self, record: &Record, node: Address, state: ProcessState) {
         let Some(member) = self.member_mut(node) else { return };
-        let was_running = member.life == ProcessState::Up;
+        let was_running = member.is_up();
         let is_running = state == ProcessState::Up;
         member.life = state;
         member.changed = record.id;

@@ -155,7 +155,7 @@ pub struct Decision {
     pub entry: Slot,
     /// The first node to learn the decision.
     pub by: Address,
-    /// The epoch of the node that first learned the decision, at the time it did so.
+    /// The epoch in which the first node learned the decision.
     pub epoch: u64,
     /// The trace record of the decision.
     pub event: EventId,

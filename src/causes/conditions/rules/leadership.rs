@@ -41,8 +41,8 @@ pub(super) struct Leadership {
     /// The nodes that have lost writes to their disks, and the votes that they have cast since.
     lost_disk: BTreeSet<Address>,
     votes_after_disk_loss: BTreeSet<Vote>,
-    /// The responses that deposed leaders have sent, keyed by the record of the send, and then by
-    /// that of the delivery.
+    /// The responses that deposed leaders have sent, keyed by the send event and, once delivered,
+    /// by the delivery event.
     deposed_responses: BTreeMap<EventId, Fact>,
     hidden_impairments: HiddenImpairments,
     impaired_roles: OpenStates,
@@ -92,7 +92,7 @@ impl Leadership {
     ) {
         let cluster = observation.cluster;
         let Some(tenure) = cluster.tenure(node) else { return };
-        // A candidate that cannot reach a quorum is no threat to the leader.
+        // A candidate that cannot reach a quorum cannot depose the leader.
         if tenure.role == Role::Candidate && cluster.has_quorum(node) {
             self.hidden_impairments.on_election(log);
         }

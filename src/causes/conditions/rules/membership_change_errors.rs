@@ -168,7 +168,7 @@ impl Rule for Membership {
 }
 
 impl Membership {
-    /// Compares `members`, the configuration of the current leader, with that of each former one.
+    /// Compares the current leader's configuration, `members`, with each former leader's.
     fn log_disjoint_majorities(
         &mut self,
         observation: &Observation<'_>,

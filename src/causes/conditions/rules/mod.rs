@@ -68,8 +68,7 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     if scenario.protocol.facts().runs_transactions {
         rules.push(Box::<unvoted_aborts::UnvotedAborts>::default());
     }
-    let is_custom = false;
-    if scenario.characteristics(is_custom).lock_service.is_some() {
+    if scenario.built_in_characteristics().lock_service.is_some() {
         rules.push(Box::<late_writes::LateWrites>::default());
     }
     // A timeout can overtake a waiting message only if the scenario turns off the setting that

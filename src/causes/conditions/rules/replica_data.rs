@@ -217,7 +217,7 @@ impl Replicas {
         }
 
         // A second timestamp means that a retry applied the write again. A first one is wrong if it
-        // is below that of a write which had already completed.
+        // is below the timestamp of a write that had already completed.
         if is_restamped {
             let kind = ConditionKind::AppliedTwice { write: write.request, is_restamped };
             log.add_event(Fact::at_node(node, kind), record);

@@ -449,13 +449,13 @@ impl Services {
         dependency.is_some_and(|(service, index)| service.need(index).timeout == call.timeout)
     }
 
-    /// Returns the meter for calls from the service of `caller` to that of `callee`.
+    /// Returns the meter for calls from `caller`'s service to `callee`'s service.
     fn meter(&mut self, caller: Address, callee: Address) -> &mut TrafficMeter {
         let services = (self.service_address(caller), self.service_address(callee));
         self.meters.entry(services).or_default()
     }
 
-    /// Returns the address that identifies a node's service, which is that of its first instance. A
+    /// Returns the address of the first instance of a node's service, to identify the service. A
     /// client's address is returned unchanged.
     fn service_address(&self, node: Address) -> Address {
         self.graph.of(node).map_or(node, |service| Address::Node(service.first))

@@ -417,7 +417,8 @@ impl<'a> BriefWriter<'a> {
         lines
     }
 
-    /// Returns the faults whose effects the errors must show, or else name as unexplained.
+    /// Returns the faults that the errors must account for. Each must either have its effect
+    /// shown, or be named as unexplained.
     fn faults_to_explain(&self, chain: &Chain) -> Vec<FaultId> {
         // A gap has its own closing line, which says that the explanation is incomplete.
         if chain.has_gap(self.session) || chain.harm_done().is_none() {

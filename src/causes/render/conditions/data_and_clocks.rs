@@ -2,14 +2,16 @@
 //! failure's explanation.
 //!
 //! Each function in `SENTENCES` handles some kinds of condition, and returns `None` for the others.
-//! In its context, `node` and `peer` name the nodes of the step's main condition (its `fact`), and
-//! `all_nodes` names the nodes of all of the step's conditions.
+//!
+//! One sentence can cover several conditions, such as clock jumps on n1 and n2. `context.fact` is
+//! the main one, say the jump on n1. `context.node` is then "n1", and `context.all_nodes` is "n1
+//! and n2". `context.peer` names the other party, if the main condition has one.
 
 use super::{Narrator, SentenceContext, SentenceWriter};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::english::agree;
 use crate::lab::text::decisions;
-use crate::lab::text::fault_descriptions::remark;
+use crate::lab::text::fault_descriptions;
 use crate::sim::event_and_timer_text::note_text;
 
 pub(super) const SENTENCES: &[SentenceWriter] =
@@ -108,8 +110,14 @@ fn protocol_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Opti
         ConditionKind::Decided { kind, .. } => {
             decisions::sentence(fact.node?, *kind, narrator.terms, values)
         }
-        ConditionKind::OtherEvent(numbers) => remark(node, fact.label, *numbers)
-            .unwrap_or_else(|| format!("{node}: {}", note_text(fact.label))),
+        ConditionKind::OtherEvent(arguments) => other_event_sentence(node, fact.label, *arguments),
         _ => return None,
     })
+}
+
+/// Describes a protocol-specific event. If its label is a template, such as `makes n# a member`,
+/// the event's first argument replaces the `#`.
+fn other_event_sentence(node: &str, label: &'static str, arguments: [u64; 2]) -> String {
+    let filled_template = fault_descriptions::remark(node, label, arguments);
+    filled_template.unwrap_or_else(|| format!("{node}: {}", note_text(label)))
 }

@@ -57,7 +57,11 @@ impl Notes {
     }
 
     fn current_step(&self) -> &TalkStep {
-        &self.talk.beats[self.position().beat]
+        &self.talk.beats[self.step_index()]
+    }
+
+    fn step_index(&self) -> usize {
+        self.position().beat
     }
 
     /// Returns the audience question at the talk's current position, if any.
@@ -112,7 +116,7 @@ impl Notes {
     /// talk, one for its current step.
     fn progress(&self) -> [String; 2] {
         let talk = &self.talk;
-        let index = self.position().beat;
+        let index = self.step_index();
         let elapsed = Span::secs(talk_state::unix_seconds().saturating_sub(self.state.began));
         let time = format!("{} of {}", minutes(elapsed), minutes(talk.takes()));
         let talk_line =

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
-use super::{Args, read_spellings};
+use super::{Args, read_written_expectations};
 use crate::cli::output::multi_seed_summary::Summary;
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
@@ -29,20 +29,22 @@ pub(super) fn run_with_seeds(
     let last = first.checked_add(count - 1).ok_or_else(|| {
         CliError::from(format!("--seeds {count} from --seed {first} passes the largest seed"))
     })?;
-    // The what-ifs describe a complete run.
+    // A what-if is a rerun with changed settings and an expected outcome. That outcome is for a
+    // complete run, so skip the what-ifs if `--until` sets another end.
     if until.is_some() {
         file.what_if.clear();
     }
 
     let end = until.unwrap_or(Instant(file.scenario.until.0));
-    run_within_event_limit::require_fit(&name, &file.scenario, first, Span(end.0))?;
-    run_within_event_limit::require_what_ifs_fit(&name, &file, first)?;
+    // Refuse a run that would exceed the limit on simulated events. Try only the first seed.
+    run_within_event_limit::require_within_limit(&name, &file.scenario, first, Span(end.0))?;
+    run_within_event_limit::require_what_ifs_within_limit(&name, &file, first)?;
     let results = run_seeds::run(&file, &(first..=last), end)?;
 
     let summary = Summary {
         name: &name,
         command: rerun_command(args, until),
-        expectations: quote_expectations(&file, &read_spellings(&args.what)),
+        expectations: quote_expectations(&file, &read_written_expectations(&args.what)),
         results: &results,
     };
     if args.json {
@@ -53,14 +55,15 @@ pub(super) fn run_with_seeds(
     Ok(exit_code(results.iter().all(run_seeds::SeedResult::is_met)))
 }
 
-/// Quotes a file's `expect` entries, and then its `what_if` entries.
-fn quote_expectations(file: &ScenarioFile, spellings: &Spellings) -> Vec<String> {
+/// Quotes a file's `expect` entries, and then its `what_if` entries. `as_written` has their
+/// original text.
+fn quote_expectations(file: &ScenarioFile, as_written: &Spellings) -> Vec<String> {
     let mut quotes = Vec::new();
     for (index, expectation) in file.scenario.expect.iter().enumerate() {
-        quotes.push(spellings.quote_expectation(index, expectation));
+        quotes.push(as_written.quote_expectation(index, expectation));
     }
     for what_if in &file.what_if {
-        quotes.push(spellings.quote_what_if(what_if));
+        quotes.push(as_written.quote_what_if(what_if));
     }
     quotes
 }

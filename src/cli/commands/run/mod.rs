@@ -145,7 +145,7 @@ fn run_once(
     // The scenario's what-ifs describe a complete run, so skip them if `--until` sets another end.
     let checks_what_ifs = until.is_none();
     if checks_what_ifs && let RunSource::Scenario(name, file) = &run_source {
-        run_within_event_limit::require_what_ifs_fit(name, file, seed.unwrap_or(SEED))?;
+        run_within_event_limit::require_what_ifs_within_limit(name, file, seed.unwrap_or(SEED))?;
     }
 
     let is_replay = matches!(run_source, RunSource::Replay(_));
@@ -181,7 +181,7 @@ fn run_once(
         chains: &[],
         remedies: None,
         what_if: &what_if_results,
-        spellings: &read_spellings(&args.what),
+        spellings: &read_written_expectations(&args.what),
         is_replay,
     };
     if args.json {
@@ -206,8 +206,8 @@ fn check_what_ifs(what_ifs: Vec<WhatIf>, seed: u64) -> Vec<CheckedWhatIf> {
     results
 }
 
-/// Reads how the scenario's file spells its expectations, so that a report can quote them.
-fn read_spellings(argument: &str) -> Spellings {
+/// Reads the expectations as the scenario's file writes them, so that a report can quote them.
+fn read_written_expectations(argument: &str) -> Spellings {
     Spellings::read(&resolve_run_argument::scenario_text(argument).unwrap_or_default())
 }
 

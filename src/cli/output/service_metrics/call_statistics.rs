@@ -118,7 +118,7 @@ impl CallCounter<'_> {
         }
     }
 
-    /// Returns the statistics on calls from the service that wrote `record` to that of `callee`.
+    /// Returns the statistics on calls from the service that wrote `record` to `callee`'s service.
     /// Returns `None` if this is not a call from a service to one of its dependencies.
     fn dependency(&mut self, record: &Record, callee: Address) -> Option<&mut Dependency> {
         let from = self.graph.index_of(record.who?)?;

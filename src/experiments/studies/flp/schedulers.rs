@@ -10,9 +10,13 @@ pub(super) trait Scheduler<P: SteppedProtocol> {
     fn next(&mut self, cluster: &SteppedCluster<P>) -> Option<Move<P::Timer>>;
 }
 
-/// A scheduler that prevents any node from deciding. It delivers, oldest first, the messages that
-/// cannot lead to a decision. If there are none, it fires a timer on another node, which starts a
-/// new round and makes the delayed messages obsolete.
+/// A scheduler that prevents any node from deciding. It makes the first of these moves that is
+/// possible:
+///
+/// 1. Fire a timer that must precede the next delivery. In Raft, this makes a node vote for itself
+///    before a rival's `RequestVote` arrives.
+/// 2. Deliver the oldest message that cannot lead to a decision.
+/// 3. Fire another timer, which starts a new round and makes the delayed messages obsolete.
 pub(super) struct Adversary;
 
 impl<P: SteppedProtocol> Scheduler<P> for Adversary {
@@ -58,6 +62,8 @@ impl RandomScheduler {
     fn random_below(&mut self, bound: usize) -> usize {
         self.draws += 1;
         let range = 0..=bound as u64 - 1;
+        // `Purpose::Own` marks a draw as the caller's, as opposed to one of the simulator's, such
+        // as a message's latency.
         self.rng.number(Identity(self.draws), Purpose::Own, &range) as usize
     }
 }
