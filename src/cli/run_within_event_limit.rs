@@ -1,8 +1,8 @@
 //! Runs a scenario within the limit on the number of events, and predicts whether it will fit.
 //!
 //! A run is simulated in batches of events. The first few batches give the event rate, from which
-//! a run that is far too long can be rejected early. Each `require_…_fit` function does such a
-//! trial of the runs in one kind of file, and fails if any of them does not fit.
+//! a run that is far too long can be rejected early. Each `require_…_within_limit` function does
+//! such a trial of the runs in one kind of file, and fails if any of them does not fit.
 //!
 //! The limit is `MOVES_MAX` events. [`advance`] runs a session whose result the caller needs, and
 //! [`require_within_limit`] only tests a scenario.

@@ -11,7 +11,7 @@
 //! - A talk claims that its steps go as written, and a replay that it reproduces its recording.
 //! - A lesson is only valid or invalid.
 //!
-//! The `require_…_fit` calls refuse a run that would exceed the limit on simulated events.
+//! The `require_…_within_limit` calls refuse a run that would exceed the limit on simulated events.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

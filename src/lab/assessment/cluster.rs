@@ -156,7 +156,7 @@ fn newest_update(session: &Session, scene: &WorldSnapshot) -> Option<u64> {
 fn voting(session: &Session, scene: &WorldSnapshot) -> Option<Voting> {
     let quorum = session.quorum(scene)?;
     let is_up =
-        |voter: &&Address| scene.nodes.get(voter.index()).is_some_and(|node| node.is_running());
+        |voter: &&Address| scene.nodes.get(voter.index()).is_some_and(NodeSnapshot::is_running);
     let running = quorum.voters.iter().filter(is_up).count();
     let largest = quorum.needed.max(quorum.to_read).max(quorum.to_elect);
     let tolerated = quorum.voters.len().saturating_sub(largest);

@@ -282,7 +282,8 @@ impl<'a> Assessment<'a> {
     }
 
     /// Returns the finding whose explanation best answers "why?". In order of preference: the
-    /// violated guarantee, the current failure's evidence, the current error's evidence.
+    /// violated guarantee, repeated work if little else is wrong, the current failure's evidence,
+    /// the current error's evidence.
     pub(crate) fn main_finding(&self) -> Option<&Finding> {
         if let Some(violation) = self.violation() {
             return Some(violation);

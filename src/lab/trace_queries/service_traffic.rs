@@ -13,7 +13,7 @@ use crate::lab::session::track_service_calls::{CallStats, Instance, Phase};
 use crate::oracles::state::observed_health::Cell;
 use crate::protocols::mesh::{ResolvedService, ServiceGraph};
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, CallFailure, WorldSnapshot};
+use crate::sim::{Address, CallFailure, NodeSnapshot, WorldSnapshot};
 
 /// Traffic on one edge of the service graph, as rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -186,7 +186,7 @@ pub(crate) fn out_of_rotation(
 }
 
 fn is_running(scene: &WorldSnapshot, flow: &Flow, instance: Address) -> bool {
-    let is_up = scene.nodes.get(instance.index()).is_some_and(|node| node.is_running());
+    let is_up = scene.nodes.get(instance.index()).is_some_and(NodeSnapshot::is_running);
     is_up && flow.instance(instance).phase == Phase::Running
 }
 

@@ -68,7 +68,7 @@ impl Loyalty {
         self.traitors.contains(&general)
     }
 
-    /// Returns whether `lieutenant` is loyal, and has neither restarted nor changed its
+    /// Returns whether `lieutenant` is not a traitor, and has neither restarted nor changed its
     /// algorithm since the order with this number began.
     pub fn is_loyal(&self, lieutenant: Address, order_number: u64) -> bool {
         if self.is_traitor(lieutenant) {

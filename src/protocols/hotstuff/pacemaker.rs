@@ -180,7 +180,7 @@ impl Step<'_> {
     /// into that view. It then times out at once, because its vote also counts for the sender's.
     fn on_past_timeout_vote(&mut self) {
         let can_prove_view = self.state.entry.is_some();
-        // Replays of runs from release 0.7.0 or earlier never time out early.
+        // Replays of runs from release 0.7.0 or earlier do not time out on such a vote.
         let ignores_past_votes = self.out.has_rules_of_0_7();
         if can_prove_view || self.state.has_timed_out() || ignores_past_votes {
             return self.out.ignore(Reason::Known);

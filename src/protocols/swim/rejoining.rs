@@ -5,8 +5,8 @@
 //! to its first pings list every known failure. Similarly, the widely used SWIM library
 //! `memberlist` sends its whole state to a member that joins.
 //!
-//! A probe has the same number as the protocol period it starts in. It has two parts, so that a
-//! peer can tell from a ping that its sender has just restarted:
+//! A probe has the same number as the protocol period it starts in. The number has two parts, so
+//! that a peer can tell from a ping that its sender has just restarted:
 //!
 //! ```text
 //!   high 40 bits: time of the boot, in µs | low 24 bits: periods since the boot

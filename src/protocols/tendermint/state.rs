@@ -73,7 +73,8 @@ pub struct Promise {
 }
 
 impl Promise {
-    /// Returns the stored votes that justify the locked block and the valid block.
+    /// Returns the stored votes that justify the locked block and the valid block. The copy on disk
+    /// also holds the previous round's precommits.
     pub(super) fn justifying_votes(&self) -> &[Signed<Vote>] {
         &self.grounds
     }

@@ -183,7 +183,7 @@ impl Camera {
         navigate_talk::jump_to(state, start);
 
         // For each stop, record the motion that leads to it, and then hold its final picture.
-        // `OPENS` is the title slide, to which no motion leads.
+        // No motion leads to the title slide.
         for stop in talk.stops().filter(|stop| (from..=to).contains(stop)) {
             if !is_still && stop != TalkPosition::TITLE {
                 navigate_talk::perform(state, TalkAction::Next);

@@ -103,7 +103,7 @@ impl Lab {
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {
-        self.scene.nodes.get(node.index()).is_some_and(|state| state.is_crashed())
+        self.scene.nodes.get(node.index()).is_some_and(NodeSnapshot::is_crashed)
     }
 
     /// Iterates over the nodes that are not down, which includes paused ones.

@@ -5,7 +5,7 @@
 //! The body has three parts:
 //!
 //! - The messages, as a sequence diagram or on the *stage*, which draws the nodes as cards.
-//! - The state table, with what each node stores and believes.
+//! - The state table, with what each node stores and believes. Some protocols draw a chart instead.
 //! - The script.
 
 mod caption;

@@ -17,7 +17,7 @@ use crate::lab::MilestoneEvent;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
 use crate::oracles::Operation;
-use crate::sim::{Address, EventId, Op, Span};
+use crate::sim::{Address, EventId, NodeSnapshot, Op, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT, request_history};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
@@ -180,7 +180,7 @@ fn format_latency(summary: &RunSummary<'_>, latency: Span) -> String {
 /// Lists each monitor's status, with the nodes that it reports as unhealthy.
 pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     let alarms = active_alarms(summary);
-    let are_all_up = summary.scene().nodes.iter().all(|node| node.is_running());
+    let are_all_up = summary.scene().nodes.iter().all(NodeSnapshot::is_running);
     let monitors = (1..=summary.scene().monitors).map(Address::Monitor);
     monitors.map(|monitor| monitor_status(monitor, &alarms, are_all_up)).collect()
 }

@@ -20,7 +20,7 @@ use crate::sim::Instant;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Focus {
     /// The plan for showing the current topic. Between topics, this is still the previous topic's
-    /// plan. It is `None` after a jump in time.
+    /// plan. It is `None` after a jump in time, and can be while fast-forwarding.
     pub shot: Option<Shot>,
     /// The number of the shot's progress reports, such as "n2 became leader", that the headline
     /// has reached.

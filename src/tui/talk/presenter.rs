@@ -212,7 +212,7 @@ impl Presenter {
         if let Some(until) = bounds.until {
             lab.pace.take_at_most(until.since(bounds.from));
         }
-        // `cue` tells the lab where to pause, and `mark` is its default target for faults.
+        // The bounds tell the lab where to pause, and `mark` is its default target for faults.
         lab.set_talk_bounds(Some(bounds));
         lab.mark = default_target(&lab);
         lab.picture = match self.step().view {

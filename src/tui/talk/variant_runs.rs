@@ -29,7 +29,7 @@ impl VariantRuns {
             let mut session =
                 self.reach(&varied_talk, index, TalkPosition::step_start(stop.step_index()), None);
             // `session` is now at the start of the step. Prepare it for playback, or advance it to
-            // the end of the step (`Stands`) if the talk is paused there.
+            // the end of the step if the talk is paused there.
             if is_playing {
                 for command in &varied_talk.steps()[stop.step_index()].does {
                     _ = session.apply(command.clone());

@@ -32,7 +32,7 @@ use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
 use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::{Address, FaultId, Instant, Span, TimedInput};
 
-/// Every script runs with this seed, so that its lines always have the same outcome.
+/// A script that starts at time zero runs with this seed, so that it always has the same outcome.
 pub(crate) const SEED: u64 = 1;
 
 /// The start of the name under which a scenario saves a fault that the user injected.

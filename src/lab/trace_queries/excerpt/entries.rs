@@ -62,7 +62,8 @@ impl Excerpt<'_> {
                 decisions::label(decision.kind).to_owned()
             }
             EventKind::Noted(event) => self.event_label(event, values)?,
-            // Any other record, such as a message, appears as in every sequence diagram.
+            // Any other record, such as a message, gets its usual entry, plus any remark on its
+            // timestamp or delay.
             _ => return self.common_entry(record, values),
         };
 

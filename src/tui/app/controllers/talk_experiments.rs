@@ -35,8 +35,8 @@ fn is_experimenting(state: &State) -> bool {
     state.presenter().is_some_and(|presenter| presenter.mode == TalkMode::Experiment)
 }
 
-/// Leaves a slide for the ordinary lab. A scenario that scripts each message opens in manual mode
-/// instead, as it does outside a talk.
+/// Leaves a slide for the ordinary lab. A scenario that a script controls from its start opens in
+/// manual mode instead, as it does outside a talk.
 fn open_lab(state: &mut State) {
     perform(state, TalkAction::Experiment);
     if is_experimenting(state)

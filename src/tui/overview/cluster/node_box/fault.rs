@@ -32,7 +32,7 @@ impl<'a> NodeFault<'a> {
 
 impl<'a> NodeCards<'a> {
     /// Returns a node's newest unhealed fault. Extra load counts only if the node has no fault of
-    /// its own, and is the leader, has queued messages or is the load's target.
+    /// its own, and is the leader, has several queued events or is the load's target.
     pub(super) fn fault(&self, node: &NodeSnapshot) -> Option<NodeFault<'a>> {
         let targets_node = |fault: &Fault| {
             self.run.session.targets_of(fault.id).unwrap_or_default().contains(&node.address)
