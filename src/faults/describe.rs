@@ -212,10 +212,12 @@ impl FaultSpec {
 
 impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
+        if let Some(script_line) = self.script_step() {
+            return script_line.fmt(f);
+        }
         let Inflections { s, its, clock } = Inflections::of(self);
         match self {
-            // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
-            _ if let Some(script_line) = self.script_step() => script_line.fmt(f),
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
             FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
                 write!(f, "wipe the disk of {node}")

@@ -77,7 +77,8 @@ impl Tutor {
         input: &Input,
     ) -> Option<Result<(), &'static str>> {
         match self.current_step() {
-            LessonStep::Classify(classify) if let Input::Digit(digit) = *input => {
+            LessonStep::Classify(classify) => {
+                let Input::Digit(digit) = *input else { return None };
                 let right = right_answer(&self.lesson, &classify.step);
                 self.classify_input(digit, right)
             }

@@ -208,7 +208,8 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             Some(next) if exercise.offers(command) => open(state, next),
             _ => return false,
         },
-        Command::OpenIncident if let Some(name) = exercise.incident() => {
+        Command::OpenIncident => {
+            let Some(name) = exercise.incident() else { return false };
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);
         }
