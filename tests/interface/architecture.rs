@@ -333,6 +333,23 @@ fn every_path_in_the_map_exists() {
     assert_no_violations("paths in ARCHITECTURE.md that do not exist", &paths);
 }
 
+/// Checks the versions in `docs/library.md`, and that a crate which needs `terminal` is optional.
+#[test]
+fn the_documented_public_dependencies_match_the_manifest() {
+    let page = include_str!("../../docs/library.md");
+    let manifest = include_str!("../../Cargo.toml");
+    let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `")).collect();
+    assert!(!rows.is_empty(), "the page lists its public dependencies");
+    for row in rows {
+        let cells: Vec<&str> = row.split('|').map(|cell| cell.trim_matches([' ', '`'])).collect();
+        let [_, name, version, _, needs_terminal, _] = cells[..] else { panic!("{row}") };
+        let dependency = manifest.lines().find(|line| line.starts_with(&format!("{name} = ")));
+        let dependency = dependency.unwrap_or_else(|| panic!("{name} is not a dependency"));
+        assert!(dependency.contains(&format!("\"{version}.")), "{row}\n{dependency}");
+        assert_eq!(dependency.contains("optional = true"), needs_terminal == "Yes", "{row}");
+    }
+}
+
 /// Lists the modules directly inside `folder`, as paths without `.rs`.
 fn modules_in(folder: &str) -> BTreeSet<String> {
     let name = |source: &Source| {
