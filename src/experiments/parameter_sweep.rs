@@ -25,6 +25,7 @@ use crate::lab::service_levels::percentile;
 use crate::lab::session::request_log::{Contract, Status};
 use crate::lab::{Scenario, Trial};
 use crate::oracles::{History, Operation, Severity, State};
+use crate::sim::time::split_range;
 use crate::sim::{Instant, Outcome, Span, TraceLevel};
 
 /// Minimum change in success rate between two neighbouring values of the setting that is reported
@@ -99,20 +100,23 @@ impl Sweep {
         for setting in split_settings(&all_settings) {
             let (path, text) =
                 overrides::parts(&setting).map_err(|wording| error(&setting, wording))?;
-            // First try to apply the setting as a single value, and sweep it only if that fails.
-            // The syntax alone cannot tell: `a..b` is a single value if the setting takes a range
-            // of durations.
-            let has_several_values = text.contains("..") || overrides::settings(text).count() > 1;
-            match overrides::set(&scenario, &setting) {
-                Ok(changed) => scenario = changed,
-                Err(invalid) if !has_several_values => return Err(invalid),
-                Err(_) if swept.is_some() => {
-                    let wording =
-                        Wording::new("only one setting can have several values", "one value");
-                    return Err(error(&setting, wording));
+            // A list is always swept, and a range only if it is not a valid value. For example,
+            // `a..b` is a single value if the setting takes a range of durations.
+            if overrides::settings(text).count() == 1 {
+                match overrides::set(&scenario, &setting) {
+                    Ok(changed) => {
+                        scenario = changed;
+                        continue;
+                    }
+                    Err(invalid) if split_range(text).is_none() => return Err(invalid),
+                    Err(_) => {}
                 }
-                Err(_) => swept = Some((path.to_owned(), text.to_owned())),
             }
+            if swept.is_some() {
+                let wording = Wording::new("only one setting can have several values", "one value");
+                return Err(error(&setting, wording));
+            }
+            swept = Some((path.to_owned(), text.to_owned()));
         }
 
         let Some((path, text)) = swept else {

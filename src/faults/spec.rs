@@ -7,6 +7,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 pub use super::target::Target;
+use crate::sim::lookalikes::to_ascii;
 use crate::sim::{
     Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span, TriggerEvent,
 };
@@ -81,16 +82,14 @@ impl FromStr for Shift {
     type Err = String;
     fn from_str(text: &str) -> Result<Shift, String> {
         let mut characters = text.trim().chars();
-        let sign = characters.next();
+        // Text editors may substitute a dash or a Unicode minus sign for `-`.
+        let shift = match characters.next().map(to_ascii) {
+            Some('+') => Shift::forwards,
+            Some('-') => Shift::backwards,
+            _ => return Err(invalid_shift(text)),
+        };
         // `Span::parse` rejects anything above `Span::LONGEST`, so the offset fits in an `i64`.
-        let span = Span::parse(characters.as_str()).map_err(|_| invalid_shift(text))?;
-        match sign {
-            Some('+') => Ok(Shift::forwards(span)),
-            // Also accept an en dash or a Unicode minus sign, which text editors may substitute for
-            // `-`.
-            Some('-' | '\u{2013}' | '\u{2212}') => Ok(Shift::backwards(span)),
-            _ => Err(invalid_shift(text)),
-        }
+        Span::parse(characters.as_str()).map(shift)
     }
 }
 

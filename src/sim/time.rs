@@ -7,6 +7,8 @@ use std::ops::{Add, AddAssign, RangeInclusive, Sub};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+use super::lookalikes::to_ascii;
+
 /// A point in virtual time, in microseconds since the start of the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(pub u64);
@@ -66,15 +68,22 @@ impl Span {
         let mut unparsed = text.trim();
         let mut total_micros = 0_u64;
         loop {
-            let (micros, remainder) = parse_part(unparsed).ok_or_else(|| duration_error(text))?;
-            total_micros = total_micros.checked_add(micros).ok_or_else(|| duration_error(text))?;
-            unparsed = remainder.trim_start();
+            let part = parse_part(unparsed).ok_or_else(|| duration_error(text))?;
+            total_micros = total_micros.saturating_add(part.micros);
+            unparsed = part.remainder.trim_start();
             if unparsed.is_empty() {
                 break;
             }
+            // `1min 30s` is one duration, but `150ms 300ms` is probably meant as a range.
+            let has_space = unparsed.len() < part.remainder.len();
+            if has_space && parse_part(unparsed).is_some_and(|next| next.unit >= part.unit) {
+                return Err(format!(
+                    "`{text}` is two durations; expected one, or `..` between the ends of a range"
+                ));
+            }
         }
         if total_micros > Span::LONGEST.0 {
-            return Err(duration_error(text));
+            return Err(format!("`{text}` is too long; expected at most {}", Span::LONGEST));
         }
         Ok(Span(total_micros))
     }
@@ -84,6 +93,12 @@ impl Span {
 }
 
 fn duration_error(text: &str) -> String {
+    if split_range(text).is_some() {
+        return format!("`{text}` is a range; expected one duration, such as \"150ms\"");
+    }
+    if text.trim_start().starts_with(|c| to_ascii(c) == '-') {
+        return format!("`{text}` is negative; expected a duration such as \"150ms\"");
+    }
     let comma_hint = if text.contains(',') { ", with `.` as the decimal separator" } else { "" };
     format!(
         "`{text}` isn't a duration; expected a number and a unit, such as \"150ms\" \
@@ -91,26 +106,34 @@ fn duration_error(text: &str) -> String {
     )
 }
 
-/// Parses one number and its unit. Returns the value in microseconds and the remaining text.
-fn parse_part(text: &str) -> Option<(u64, &str)> {
+/// One number and its unit, such as the `1m` of `1m30s`.
+struct Part<'a> {
+    micros: u64,
+    /// The length of the unit, in microseconds.
+    unit: u64,
+    /// The text after the unit.
+    remainder: &'a str,
+}
+
+fn parse_part(text: &str) -> Option<Part<'_>> {
     let number_end = text.find(|c: char| !c.is_ascii_digit() && c != '.')?;
     let number = &text[..number_end];
     let after_number = text[number_end..].trim_start();
     let unit_end = after_number.find(|c: char| !c.is_alphabetic()).unwrap_or(after_number.len());
     let (unit, remainder) = after_number.split_at(unit_end);
 
-    let micros = parse_scaled(number, micros_per_unit(unit)?)?;
-    Some((micros, remainder))
+    let unit = micros_per_unit(unit)?;
+    Some(Part { micros: parse_scaled(number, unit)?, unit, remainder })
 }
 
-fn micros_per_unit(unit: &str) -> Option<u64> {
+pub(crate) fn micros_per_unit(unit: &str) -> Option<u64> {
     match unit.to_lowercase().as_str() {
         // The micro sign and the Greek letter mu look alike, so accept both.
         "us" | "\u{b5}s" | "\u{3bc}s" | "microsecond" | "microseconds" => Some(1),
-        "ms" | "msec" | "millisecond" | "milliseconds" => Some(1_000),
+        "ms" | "msec" | "msecs" | "millisecond" | "milliseconds" => Some(1_000),
         "s" | "sec" | "secs" | "second" | "seconds" => Some(1_000_000),
         "m" | "min" | "mins" | "minute" | "minutes" => Some(60_000_000),
-        "h" | "hour" | "hours" => Some(3_600_000_000),
+        "h" | "hr" | "hrs" | "hour" | "hours" => Some(3_600_000_000),
         _ => None,
     }
 }
@@ -118,21 +141,33 @@ fn micros_per_unit(unit: &str) -> Option<u64> {
 /// Parses a decimal number such as `1.5`, and multiplies it by `scale` in integer arithmetic.
 fn parse_scaled(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
-    if fraction.is_empty() {
+    if number.is_empty() || fraction.is_empty() {
         return None;
     }
 
-    let mut total = whole.parse::<u64>().ok()?.checked_mul(scale)?;
+    // The zero of `0.5` may be left out.
+    let whole = if whole.is_empty() { 0 } else { whole.parse::<u64>().ok()? };
+    let mut total = whole.saturating_mul(scale);
     let mut digit_weight = scale;
     for digit in fraction.chars() {
         digit_weight /= 10;
-        total = total.checked_add(u64::from(digit.to_digit(10)?) * digit_weight)?;
+        total = total.saturating_add(u64::from(digit.to_digit(10)?) * digit_weight);
     }
     Some(total)
 }
 
-/// Accepted range separators. Some editors replace `..` with an ellipsis character.
-const RANGE_SEPARATORS: [&str; 6] = ["..=", "..", "\u{2026}", "\u{2013}", "-", " to "];
+/// What may separate the ends of a range, besides a dash. Some editors replace `...` with an
+/// ellipsis character.
+const RANGE_SEPARATORS: [&str; 7] = ["..=", "...", "..", "\u{2026}", " to ", " To ", " TO "];
+
+/// Splits a range of numbers or durations, such as `5..40` or `150–300 ms`, into its two ends.
+pub(crate) fn split_range(text: &str) -> Option<(&str, &str)> {
+    let ends = RANGE_SEPARATORS.iter().find_map(|separator| text.split_once(separator));
+    let (low, high) = ends.or_else(|| text.split_once(|c| to_ascii(c) == '-'))?;
+    // Neither `-5ms` nor `crash-recovery` is a range.
+    let is_number = |end: &str| end.starts_with(|c: char| c.is_ascii_digit() || c == '.');
+    Some((low.trim(), high.trim())).filter(|(low, high)| is_number(low) && is_number(high))
+}
 
 /// Parses a range of durations such as `150ms..300ms`, with optional spaces. A single duration is a
 /// range of one value. A single unit applies to both ends: `150..300ms`.
@@ -140,11 +175,11 @@ const RANGE_SEPARATORS: [&str; 6] = ["..=", "..", "\u{2026}", "\u{2013}", "-", "
 /// # Errors
 /// Fails if either end is not a valid duration or the range is reversed.
 pub fn parse_range(text: &str) -> Result<RangeInclusive<Span>, String> {
-    let ends = RANGE_SEPARATORS.iter().find_map(|separator| text.split_once(separator));
-    let Some((low_text, high_text)) = ends else {
+    let Some((low_text, high_text)) = split_range(text) else {
         return Span::parse(text).map(|span| span..=span);
     };
 
+    let high = Span::parse(high_text)?;
     let low_has_unit = low_text.contains(char::is_alphabetic);
     let low = if low_has_unit {
         Span::parse(low_text)?
@@ -152,7 +187,6 @@ pub fn parse_range(text: &str) -> Result<RangeInclusive<Span>, String> {
         let unit = high_text.trim_start_matches(|c: char| !c.is_alphabetic());
         Span::parse(&format!("{low_text}{unit}"))?
     };
-    let high = Span::parse(high_text)?;
     if low > high {
         return Err(format!("the range `{text}` is reversed; expected the shorter duration first"));
     }

@@ -5,6 +5,7 @@
 //! the experiment then reads each value with the getter for its `Kind`. A getter panics if the name
 //! is undeclared or of another kind, since that is a bug in the experiment.
 
+use crate::sim::time;
 use itertools::Itertools;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
@@ -123,7 +124,7 @@ impl Kind {
         match self {
             Kind::Whole(least, most) => parse_integer(text, (least, most)).map(Value::Integer),
             Kind::Name => is_valid_name(text).then(|| Value::Name(text.to_owned())),
-            Kind::WordOr(word, ..) if text == word => Some(Value::Keyword(word)),
+            Kind::WordOr(word, ..) if text.eq_ignore_ascii_case(word) => Some(Value::Keyword(word)),
             Kind::Number(least, most) | Kind::WordOr(_, least, most) => {
                 parse_number(text, (least, most)).map(Value::Number)
             }
@@ -187,10 +188,9 @@ fn parse_number(text: &str, (least, most): Bounds) -> Option<f64> {
     text.parse().ok().filter(|number| (least..=most).contains(number))
 }
 
-/// Splits `a..b` into its trimmed ends. A single number is returned as both ends.
+/// Splits a range into its ends. A single number is returned as both ends.
 fn split_range(text: &str) -> (&str, &str) {
-    let (low, high) = text.split_once("..").unwrap_or((text, text));
-    (low.trim(), high.trim())
+    time::split_range(text).unwrap_or((text, text))
 }
 
 fn parse_range(text: &str, bounds: Bounds) -> Option<Bounds> {
@@ -446,7 +446,7 @@ mod tests {
             ("wait=1e0", "`half` or a number"),
             ("spread=0.5..0.1", "a range `a..b` within 0 to 1"),
             ("spread=0..2", "a range `a..b`"),
-            ("spread=0...1", "a range `a..b`"),
+            ("spread=0....1", "a range `a..b`"),
             ("out=1..2;", "separated by `;`"),
             (many.as_str(), "separated by `;`"),
             ("ks=1.5", "whole numbers from 1 to 99"),

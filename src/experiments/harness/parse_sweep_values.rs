@@ -14,6 +14,7 @@ use crate::english;
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::sim::Span;
+use crate::sim::time::split_range;
 
 /// Maximum number of steps in a range that has no explicit step.
 const DEFAULT_STEPS_MAX: i64 = 12;
@@ -162,7 +163,7 @@ struct Range<'a> {
 impl Range<'_> {
     /// Returns `None` unless the text has two different ends with the same unit.
     fn read(text: &str) -> Option<Range<'_>> {
-        let (low_text, after_dots) = text.split_once("..")?;
+        let (low_text, after_dots) = split_range(text)?;
         let (high_text, step_text) = match after_dots.split_once("step") {
             Some((high_text, step_text)) => (high_text, Some(step_text)),
             None => (after_dots, None),
@@ -170,8 +171,7 @@ impl Range<'_> {
         let is_unit = |c: char| c.is_alphabetic() || matches!(c, '%' | '/');
         let suffix = high_text.trim_start_matches(|c| !is_unit(c)).trim();
 
-        // Accept `5..=40` as another spelling of `5..40`.
-        let high = Value::read(high_text.trim_start_matches('='))?;
+        let high = Value::read(high_text)?;
         let low = read_in_unit_of(low_text, &high, suffix)?;
         if low.unit != high.unit || low.amount == high.amount {
             return None;

@@ -1,13 +1,16 @@
 //! A lenient RON parser that corrects unambiguous mistakes one token at a time.
 //!
 //! It runs only if strict parsing fails. It accepts typographic quotes, spaces and dashes,
-//! `crash-recovery` for `CrashRecovery`, a quoted enum variant, an unquoted string or duration,
-//! `"n1"` for `Node("n1")`, and the wrong kind of bracket. It also accepts `Raft((pre_vote:
+//! `crash-recovery` for `CrashRecovery`, a quoted enum variant, an unquoted string or duration, the
+//! short forms in `spellings`, and the wrong kind of bracket. It also accepts `Raft((pre_vote:
 //! true))`, which is standard RON but which the strict parser rejects.
 //!
 //! Each deserializer error states what was expected. If the offending token is the expected value
 //! in a different notation, the token is rewritten and the text is parsed again. Tokens keep their
 //! source ranges, so any remaining error points to the original text.
+//!
+//! A value such as `5 ms` is first joined into one quoted token. So it is read, or refused, in the
+//! same way with and without quotes.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -16,11 +19,11 @@ use itertools::Itertools;
 use ron::Error;
 use serde::de::DeserializeOwned;
 
-use super::source_map::Kind;
+use super::bare_value::{BareValue, Source};
+use super::source_map::{Kind, Token};
 use super::translate_ron_errors::{Wording, same_name, type_name};
-use super::{Diagnostic, options, source_map, translate_ron_errors};
+use super::{Diagnostic, options, source_map, spellings, translate_ron_errors};
 use crate::protocols::mesh::config_value_types::SERVICE_TIME_SYNTAX;
-use crate::sim::Address;
 
 /// Maximum total number of bytes parsed for one file. The whole file is parsed again after each
 /// correction, so this limit bounds the work. A typical file uses about 1% of the limit.
@@ -39,6 +42,14 @@ struct Piece<'a> {
     range: Range<usize>,
     /// The text passed to the deserializer, including corrections.
     corrected: Cow<'a, str>,
+}
+
+impl Piece<'_> {
+    fn token(&self) -> Option<Token> {
+        // An `=` that has been corrected to `:` introduces a field's value.
+        let kind = if self.corrected == ":" { Kind::Punctuation(':') } else { self.kind? };
+        Some(Token { kind, range: self.range.clone() })
+    }
 }
 
 /// A file split into tokens and gaps, each of which can be corrected individually.
@@ -89,12 +100,21 @@ impl LenientParser<'_> {
                 Err(error) => error,
             };
             let site = self.locate_error(&corrected_text, &error);
+            let site = self.overrun_word(&site, &error.code).unwrap_or(site);
+            bytes_left = bytes_left.saturating_sub(corrected_text.len());
+            if let Some(piece) = self.quote_bare_value(site.piece, &error.code) {
+                if bytes_left == 0 {
+                    return Err(self.too_many_errors(piece, &self.pieces[piece].corrected));
+                }
+                continue;
+            }
             let error = self.error_with_valid_names::<T>(&site, &error.code).unwrap_or(error.code);
 
             if let Some(diagnostic) = self.variant_without_value(&site, &error) {
                 return Err(diagnostic);
             }
-            let Some(correction) = self.correction(site.piece, &error) else {
+            let correction = self.correction(site.piece, &error);
+            let Some(correction) = correction.or_else(|| self.absent_value::<T>(site.piece)) else {
                 return Err(self.diagnose(&site, &error));
             };
             // Parsing the same text again would only repeat the error.
@@ -102,14 +122,51 @@ impl LenientParser<'_> {
                 return Err(self.diagnose(&site, &error));
             }
 
-            bytes_left = bytes_left.saturating_sub(corrected_text.len());
             if bytes_left == 0 {
-                return Err(self.too_many_errors(&correction[0]));
+                return Err(self.too_many_errors(correction[0].piece, &correction[0].text));
             }
             for Replacement { piece, text } in correction {
                 self.pieces[piece].corrected = text.into();
             }
         }
+    }
+
+    /// If the token `index` is part of a value that lacks its quotes, such as `5–20 ms`, replaces
+    /// that value with one quoted token. Returns the index of that token.
+    fn quote_bare_value(&mut self, index: usize, error: &Error) -> Option<usize> {
+        let tokens: Vec<Token> = self.pieces.iter().filter_map(Piece::token).collect();
+        let source = Source { text: self.text, tokens: &tokens };
+        // Gaps and tokens alternate, and the first piece is a gap.
+        let value = source.bare_value(index / 2)?;
+        if !needs_quotes(&source, &value, error) {
+            return None;
+        }
+
+        let first = value.tokens.start * 2 + 1;
+        let last = value.tokens.end * 2 - 1;
+        let quoted = Piece {
+            kind: Some(Kind::Quoted),
+            range: self.pieces[first].range.start..self.pieces[last].range.end,
+            corrected: format!("{:?}", with_ascii_blanks(source.text_of(&value.tokens))).into(),
+        };
+        self.pieces.splice(first..=last, [quoted]);
+        Some(first)
+    }
+
+    /// Corrects `none` to `None`, if the field at the token `index` is optional.
+    fn absent_value<T: DeserializeOwned>(&mut self, index: usize) -> Option<Vec<Replacement>> {
+        let piece = self.pieces.get_mut(index)?;
+        if !unquoted(&piece.corrected).eq_ignore_ascii_case("none") {
+            return None;
+        }
+        let written = std::mem::replace(&mut piece.corrected, "None".into());
+        let text = self.corrected_text();
+        let is_accepted = match options().from_str::<T>(&text) {
+            Ok(_) => true,
+            Err(error) => self.locate_error(&text, &error).piece > index,
+        };
+        self.pieces[index].corrected = written;
+        is_accepted.then(|| vec![Replacement { piece: index, text: "None".to_owned() }])
     }
 
     fn corrected_text(&self) -> String {
@@ -136,6 +193,16 @@ impl LenientParser<'_> {
             start = end;
         }
         ErrorLocation { piece: self.pieces.len(), is_mid_token: false }
+    }
+
+    /// Returns the word before the site, if `ron` reports its error one token late. It does so for
+    /// a word in place of a service time, and for `3/s`, whose `/` it takes for a comment's start.
+    fn overrun_word(&self, site: &ErrorLocation, error: &Error) -> Option<ErrorLocation> {
+        let word = site.piece.checked_sub(2)?;
+        let is_late = matches!(error, Error::UnexpectedChar(_) | Error::InvalidValueForType { .. })
+            && self.pieces[word].kind == Some(Kind::Word)
+            && self.is_complete_value(word);
+        is_late.then_some(ErrorLocation { piece: word, is_mid_token: false })
     }
 
     /// Improves the error for a token, such as `"n1"`, that appears where a name was expected. The
@@ -206,41 +273,35 @@ impl LenientParser<'_> {
         let token = &*piece.corrected;
         let is_quoted = piece.kind == Some(Kind::Quoted);
         let is_number = piece.kind == Some(Kind::Number);
+        let is_bare = !token.starts_with('"') && self.is_complete_value(index);
+        let written = unquoted(&self.text[piece.range.clone()]);
         match error {
-            // As a fault's target, `n1` becomes `Node("n1")`.
-            Error::NoSuchEnumVariant { found, outer, .. }
-                if outer.as_deref() == Some("Target") && found.parse::<Address>().is_ok() =>
-            {
-                Some(format!("Node({found:?})"))
-            }
-            // `crash-recovery` becomes `CrashRecovery`.
-            Error::NoSuchEnumVariant { expected, found, .. }
-            | Error::NoSuchStructField { expected, found, .. } => unique_match(found, expected),
+            // `crash-recovery` becomes `CrashRecovery`, and `n1` becomes `Node("n1")`.
+            Error::NoSuchEnumVariant { expected, found, outer } => unique_match(found, expected)
+                .or_else(|| spellings::with_variant(found, outer.as_deref()?)),
+            Error::NoSuchStructField { expected, found, .. } => unique_match(found, expected),
             Error::ExpectedDifferentStructName { expected, found } => {
                 let is_match = same_name(expected, found) || same_name(type_name(expected), found);
                 is_match.then(|| (*expected).to_owned())
             }
             Error::ExpectedMapColon if token == "=" => Some(":".to_owned()),
-            // Quote a bare value: `2s` becomes `"2s"`.
-            Error::ExpectedString if !is_quoted && self.is_complete_value(index) => {
-                Some(format!("{token:?}"))
-            }
-            // Quote a bare service time too. It is reported as an invalid value, not as a missing
-            // string.
+            // Quote a bare word or number: `Steady` becomes `"Steady"`.
+            Error::ExpectedString if !is_quoted && is_bare => Some(format!("{written:?}")),
+            // A service time reports a missing string as an invalid value.
             Error::InvalidValueForType { expected, .. }
-                if expected == SERVICE_TIME_SYNTAX && is_number =>
+                if expected == SERVICE_TIME_SYNTAX && !is_quoted && is_bare =>
             {
-                Some(format!("{token:?}"))
+                Some(format!("{written:?}"))
             }
             Error::ExpectedBoolean => unique_match(unquoted(token), &["true", "false"]),
             // `"5"` becomes `5`, and `"10%"` becomes `0.1`.
-            Error::ExpectedInteger | Error::ExpectedFloat if is_quoted => {
-                let number = normalize_number(unquoted(token).trim()).into_owned();
-                number.parse::<f64>().is_ok().then_some(number)
-            }
+            Error::ExpectedInteger if is_quoted => spellings::whole_number(written),
+            Error::ExpectedFloat if is_quoted => Some(format!("{:?}", spellings::number(written)?)),
+            // The integer parser stops at the point of `3.0`.
+            Error::ExpectedComma if is_number => spellings::whole_number(written),
             // Rewrite an integer such as `0x1f` in decimal. Some integer fields are parsed as
             // floats, and the float parser accepts only decimal notation.
-            _ if is_number => Some(parse_integer(token)?.to_string()),
+            _ if is_number => Some(spellings::integer(token)?.to_string()),
             _ => None,
         }
     }
@@ -316,20 +377,19 @@ impl LenientParser<'_> {
     }
 
     /// Reports the mistake at which `READ_BYTES_MAX` was reached.
-    fn too_many_errors(&self, replacement: &Replacement) -> Diagnostic {
+    fn too_many_errors(&self, piece: usize, correction: &str) -> Diagnostic {
         let message =
             "this syntax isn't valid RON, and the file has too many such errors to correct";
         Diagnostic {
-            range: self.pieces[replacement.piece].range.clone(),
-            wording: Wording::new(message, format!("`{}`", replacement.text)),
+            range: self.pieces[piece].range.clone(),
+            wording: Wording::new(message, format!("`{correction}`")),
         }
     }
 
     /// Describes an error that cannot be corrected.
     fn diagnose(&self, site: &ErrorLocation, error: &Error) -> Diagnostic {
-        if let Some(cause) =
-            self.unbalanced_quotes(site.piece).or_else(|| self.decimal_comma(site.piece))
-        {
+        let cause = self.unbalanced_quotes(site.piece).or_else(|| self.split_number(site.piece));
+        if let Some(cause) = cause {
             return cause;
         }
         let Some(piece) = self.pieces.get(site.piece) else {
@@ -338,11 +398,19 @@ impl LenientParser<'_> {
         };
 
         let found = &self.text[piece.range.clone()];
+        // The integer parser stops in the middle of `2.5`, and then misses a comma.
+        let is_fraction =
+            site.is_mid_token && piece.kind == Some(Kind::Number) && *error == Error::ExpectedComma;
+        let error = if is_fraction { &Error::ExpectedInteger } else { error };
+        if let Some(wording) = spellings::refusal(unquoted(found), error) {
+            return Diagnostic { range: piece.range.clone(), wording };
+        }
+
         let first = found.chars().next().unwrap_or_default();
         let previous = self.pieces[..site.piece].iter().rev().find_map(|piece| piece.kind);
         let is_second_parenthesis = found == "(" && previous == Some(Kind::Punctuation('('));
         let wording = match error {
-            _ if source_map::is_typographic_quote(first) => {
+            _ if source_map::is_typographic_quote(first) && piece.kind != Some(Kind::Quoted) => {
                 let message =
                     format!("`{first}` (U+{:04X}) isn't a valid quotation mark", u32::from(first));
                 Wording::new(message, "`\"`")
@@ -351,9 +419,6 @@ impl LenientParser<'_> {
                 Wording::new("a header must be at the start of the file", "no header here")
             }
             _ if first == '#' => Wording::new("`#` doesn't start a comment in RON", "`//`"),
-            Error::ExpectedComma if site.is_mid_token && piece.kind == Some(Kind::Number) => {
-                Wording::new("this isn't a whole number", "a whole number")
-            }
             Error::ExpectedIdentifier if is_second_parenthesis => {
                 Wording::new("there is an extra pair of parentheses", "one pair of parentheses")
             }
@@ -362,32 +427,30 @@ impl LenientParser<'_> {
         Diagnostic { range: piece.range.clone(), wording }
     }
 
-    /// Detects an error caused by a comma inside a number, which the deserializer reads as two
-    /// values.
-    fn decimal_comma(&self, error_index: usize) -> Option<Diagnostic> {
-        let kind = |index: usize| self.pieces.get(index).and_then(|piece| piece.kind);
-        // Look for number, comma, number. Gaps lie between the tokens, so the indices step by two:
-        //
-        //   first - 2   first   first + 2   last
-        //       :         0         ,         5
-        //
-        // The number starts at most three tokens, or six pieces, before the error.
-        for first in error_index.saturating_sub(6)..=error_index {
-            let last = first + 4;
-            let is_split_number = kind(first) == Some(Kind::Number)
-                && kind(first + 2) == Some(Kind::Punctuation(','))
-                && kind(last) == Some(Kind::Number);
-            let is_field_value = first >= 2 && kind(first - 2) == Some(Kind::Punctuation(':'));
-            // In a list, `1,2` can be two valid items. So blame the comma only after a field name,
-            // or if the error is at the second number.
-            if is_split_number && (is_field_value || last == error_index) {
-                let range = self.pieces[first].range.start..self.pieces[last].range.end;
-                if let Some(wording) = decimal_comma_wording(&self.text[range.clone()]) {
-                    return Some(Diagnostic { range, wording });
-                }
-            }
-        }
-        None
+    /// Detects a number that a comma splits into two items, as in `Uniform(1,5ms..3ms)`. A field's
+    /// value never gets here, because `quote_bare_value` joins it.
+    fn split_number(&self, error_index: usize) -> Option<Diagnostic> {
+        // Gaps lie between the tokens, so the two parts of the number are four pieces apart.
+        let number_from = |first: usize| {
+            let [before, _, comma, _, after] = self.pieces.get(first..=first + 4)? else {
+                return None;
+            };
+            let range = before.range.start..after.range.end;
+            let is_digit = |c: char| c.is_ascii_digit();
+            let is_split = &self.text[comma.range.clone()] == ","
+                && spellings::is_quantity(&self.text[range.clone()])
+                && self.text[..comma.range.start].ends_with(is_digit)
+                && self.text[comma.range.end..].starts_with(is_digit);
+            is_split.then_some(range)
+        };
+        // In a list, `1,2` can be two valid items. So blame the comma for an error in the first
+        // part only after a parenthesis.
+        let follows_parenthesis = error_index >= 2
+            && self.pieces.get(error_index - 2)?.kind == Some(Kind::Punctuation('('));
+        let first = if follows_parenthesis { error_index } else { error_index.checked_sub(4)? };
+        let range = number_from(first)?;
+        let wording = spellings::comma_refusal(&self.text[range.clone()], true)?;
+        Some(Diagnostic { range, wording })
     }
 
     /// Detects a parse error caused by a missing closing quote. The parser then takes the next
@@ -417,16 +480,25 @@ impl LenientParser<'_> {
     }
 }
 
-/// Describes a number such as `0,5` or `1,000`. Returns `None` unless a digit follows the comma.
-fn decimal_comma_wording(number: &str) -> Option<Wording> {
-    let (whole, fraction) = number.split_once(',')?;
-    let expected = match fraction.chars().take_while(char::is_ascii_digit).count() {
-        0 => return None,
-        // Before exactly three digits, the comma may be a thousands separator.
-        3 if whole != "0" => format!("`{whole}{fraction}`, or `{whole}.{fraction}` for a fraction"),
-        _ => format!("`{whole}.{fraction}`, with a decimal point"),
-    };
-    Some(Wording::new(format!("the number `{number}` contains a comma"), expected))
+/// Returns whether an error is due to the missing quotes of a value, and not to a missing comma or
+/// to the value itself.
+fn needs_quotes(source: &Source<'_>, value: &BareValue, error: &Error) -> bool {
+    let text = source.text_of(&value.tokens);
+    let is_quantity = spellings::is_quantity(text);
+    if value.tokens.len() == 1 {
+        // RON would read the `5` of `5ms`, and complain about that.
+        return is_quantity && spellings::number(text).is_none();
+    }
+    if is_quantity {
+        return value.is_field_value || !source.has_adjacent_numbers(&value.tokens);
+    }
+    match error {
+        // Prose needs its quotes, or else its first comma would end it.
+        Error::ExpectedString => value.is_field_value && spellings::addresses(text).is_some(),
+        // Such as `circuit breaker` or `n1 n2`.
+        Error::NoSuchEnumVariant { .. } => true,
+        _ => value.is_field_value,
+    }
 }
 
 /// Creates the `Piece` for the whitespace and comments between two tokens.
@@ -466,15 +538,6 @@ fn double_quoted(body: &str) -> String {
         is_escaped = c == '\\' && !is_escaped;
     }
     quoted + "\""
-}
-
-/// Parses an integer in any of RON's notations: `0x1f`, `0o17`, `0b11`, `1_000` or `3u8`.
-fn parse_integer(token: &str) -> Option<i64> {
-    let untyped = match token.split_once(['u', 'i']) {
-        Some((digits, "8" | "16" | "32" | "64" | "128")) => digits,
-        _ => token,
-    };
-    ron::from_str(untyped).ok()
 }
 
 /// Normalizes a number's sign to ASCII, and converts a percentage to a fraction.

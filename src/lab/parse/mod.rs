@@ -12,11 +12,13 @@
 //! Throughout, the parameter `name` is the file's name, and `text` is its content.
 
 mod autocorrect_ron;
+mod bare_value;
 pub mod encoding;
 pub(crate) mod former_names;
 pub mod name_lookup;
 mod other_formats;
 pub mod source_map;
+pub(crate) mod spellings;
 pub mod translate_ron_errors;
 
 use std::fmt;
@@ -157,14 +159,24 @@ pub(super) fn read_part<T: DeserializeOwned>(
     text: &str,
     part: &str,
 ) -> Result<T, Report> {
+    parse(text, part).map_err(|Diagnostic { range, wording }| report(name, text, range, &wording))
+}
+
+/// Like `read_ron`, for a text that is not a file, so that its error has no location.
+pub(crate) fn read_value<T: DeserializeOwned>(text: &str) -> Result<T, Wording> {
+    parse(text, text).map_err(|diagnostic| printable(&diagnostic.wording))
+}
+
+fn parse<T: DeserializeOwned>(text: &str, part: &str) -> Result<T, Diagnostic> {
     if text.len() > FILE_BYTES_MAX {
         let expected = format!("at most {FILE_BYTES_MAX} bytes");
-        return Err(report(name, text, 0..0, &Wording::new("the file is too large", expected)));
+        let wording = Wording::new("the file is too large", expected);
+        return Err(Diagnostic { range: 0..0, wording });
     }
     if let Some(range) = source_map::too_deep(text) {
         let expected = format!("at most {} levels of nesting", source_map::DEPTH_MAX);
         let wording = Wording::new("this is nested too deeply", expected);
-        return Err(report(name, text, range, &wording));
+        return Err(Diagnostic { range, wording });
     }
 
     // Try strict parsing first. Most files are valid RON, and the lenient parser's corrections must
@@ -177,20 +189,20 @@ pub(super) fn read_part<T: DeserializeOwned>(
     // header.
     if source_map::tokens(text).next().is_none() {
         let wording = Wording::new("the file is empty", "a value; `faultlab new` writes examples");
-        return Err(report(name, text, 0..0, &wording));
+        return Err(Diagnostic { range: 0..0, wording });
     }
-    check_header(name, text)?;
+    check_header(text)?;
     let failure = match LenientParser::new(part).read() {
         Ok(value) => return Ok(value),
         Err(failure) => failure,
     };
 
     // If the file is in another format, such as JSON, report that instead of the syntax error.
-    let Diagnostic { range, mut wording } = other_formats::diagnose(text).unwrap_or(failure);
-    if let Some(hint) = value_hint(text, range.start) {
-        wording.help = Some(hint.to_owned());
+    let mut diagnostic = other_formats::diagnose(text).unwrap_or(failure);
+    if let Some(hint) = value_hint(text, diagnostic.range.start) {
+        diagnostic.wording.help = Some(hint.to_owned());
     }
-    Err(report(name, text, range, &wording))
+    Err(diagnostic)
 }
 
 /// Returns advice for the invalid value that starts at `offset`, based on the name of its field.
@@ -203,12 +215,13 @@ fn value_hint(text: &str, offset: usize) -> Option<&'static str> {
 }
 
 /// Checks the attributes before the value, such as `#![enable(implicit_some)]`.
-fn check_header(name: &str, text: &str) -> Result<(), Report> {
+fn check_header(text: &str) -> Result<(), Diagnostic> {
     let length = source_map::header_length(text);
     let next_token = source_map::header_token_at(text, length);
     let has_unclosed_attribute = text[next_token.start..].starts_with("#![");
     if has_unclosed_attribute {
-        return Err(report(name, text, next_token, &translate_ron_errors::malformed_header()));
+        let wording = translate_ron_errors::malformed_header();
+        return Err(Diagnostic { range: next_token, wording });
     }
 
     // Parse the header on its own, in front of the simplest value.
@@ -222,7 +235,7 @@ fn check_header(name: &str, text: &str) -> Result<(), Report> {
         _ => (error.span.end, translate_ron_errors::malformed_header()),
     };
     let offset = source_map::offset(text, position.line, position.col);
-    Err(report(name, text, source_map::header_token_at(text, offset), &wording))
+    Err(Diagnostic { range: source_map::header_token_at(text, offset), wording })
 }
 
 /// Serializes a value as RON that `read_ron` can parse.
@@ -287,11 +300,7 @@ fn report_as(
     let (line, column) = source_map::line_and_column(text, start);
     let found = &text[start..end];
     let found = if found.is_empty() { "the end of the file".into() } else { shorten(found) };
-    let wording = Wording {
-        message: replace_control_chars(&wording.message),
-        expected: replace_control_chars(&wording.expected),
-        help: wording.help.as_deref().map(replace_control_chars),
-    };
+    let wording = printable(wording);
     let rendered = render(level, name, text, start..end, &wording);
     Report {
         file: name.into(),
@@ -336,6 +345,14 @@ fn shorten(text: &str) -> String {
     let line = text.lines().next().unwrap_or_default();
     let short: String = line.chars().take(FOUND_CHARS_MAX).collect();
     replace_control_chars(&if short.len() < text.len() { format!("{short}…") } else { short })
+}
+
+fn printable(wording: &Wording) -> Wording {
+    Wording {
+        message: replace_control_chars(&wording.message),
+        expected: replace_control_chars(&wording.expected),
+        help: wording.help.as_deref().map(replace_control_chars),
+    }
 }
 
 /// Replaces control characters, which a terminal would interpret. Byte lengths are preserved so

@@ -9,7 +9,6 @@ use ron::Error;
 use super::former_names;
 use crate::english;
 use crate::protocols::mesh::renamed_fields;
-use crate::sim::Address;
 
 /// The "expected …" part of the error message for a value that should have been a string.
 pub(crate) const EXPECTED_STRING: &str = "text in quotes";
@@ -183,8 +182,9 @@ fn unknown_name_hint(owner: &str, found: &str) -> Option<String> {
     if let Some(hint) = renamed_fields::foreign_field_hint(owner, found) {
         return Some(hint.to_owned());
     }
-    let is_bare_address = owner == "Target" && found.parse::<Address>().is_ok();
-    is_bare_address.then(|| format!("write `Node(\"{found}\")`"))
+    // Such as `n1..n3`.
+    let is_about_nodes = owner == "Target" && found.contains(|c: char| c.is_ascii_digit());
+    is_about_nodes.then(|| "name each node, as in `n1 n2 n3`".to_owned())
 }
 
 /// Prefixes a noun with its indefinite article: `a field`, `an event`.

@@ -2,8 +2,8 @@
 //!
 //! A setting's path uses the names in the scenario file, and may omit the obvious ones: a service's
 //! dependency follows the service directly, and a protocol's field needs no prefix. To apply an
-//! override, the scenario is serialized, the value is replaced and the text is parsed again, so an
-//! invalid value gives the same error as in a file.
+//! override, the scenario is serialized, the value is replaced and the text is parsed again. So a
+//! value has the same spellings as in a file, and an invalid one gives the same error.
 //!
 //! In a *service graph*, services that call each other take the place of a protocol. A value in the
 //! serialized text is identified by the index of its first token, called `at`.
@@ -17,11 +17,10 @@ use super::{Scenario, default_bound, slo};
 #[doc(hidden)]
 pub use crate::compat::types::lab_scenario_overrides::*;
 use crate::lab::parse;
-use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::translate_ron_errors::{EXPECTED_STRING, Wording, same_name};
+use crate::lab::parse::{Problem, spellings};
 use crate::protocols::ProtocolSpec;
-use crate::sim::Address;
 
 const SERVICE_TIME: &str = "service_time";
 /// The legacy name for `service_time`.
@@ -137,9 +136,25 @@ pub fn parts(setting: &str) -> Result<(&str, &str), Wording> {
 }
 
 /// Splits a list of overrides, such as `a = 1, b = [2, 3]`, at the commas outside brackets and
-/// quotes.
+/// quotes. A comma before a number or a node, as in `loss = 0,5`, is part of the override's value.
 pub fn settings(text: &str) -> impl Iterator<Item = &str> {
-    let mut settings = Vec::new();
+    let mut settings: Vec<Range<usize>> = Vec::new();
+    for range in comma_separated(text) {
+        let part = &text[range.clone()];
+        let continues_value = !part.contains('=') && spellings::continues_value(part);
+        match settings.last_mut() {
+            Some(last) if continues_value && text[last.clone()].contains('=') => {
+                last.end = range.end;
+            }
+            _ => settings.push(range),
+        }
+    }
+    settings.into_iter().map(|range| &text[range])
+}
+
+/// Finds the parts of a text between the commas that are outside brackets and quotes.
+fn comma_separated(text: &str) -> Vec<Range<usize>> {
+    let mut parts = Vec::new();
     let mut start = 0;
     let mut depth = 0_i32;
     let mut is_quoted = false;
@@ -150,31 +165,40 @@ pub fn settings(text: &str) -> impl Iterator<Item = &str> {
             '[' | '(' | '{' => depth += 1,
             ']' | ')' | '}' => depth -= 1,
             ',' if depth == 0 => {
-                settings.push(&text[start..offset]);
+                parts.push(start..offset);
                 start = offset + 1;
             }
             _ => {}
         }
     }
-    settings.push(&text[start..]);
-    settings.into_iter()
+    parts.push(start..text.len());
+    parts
 }
 
-/// Applies one override. If it fails as written, tries the other meanings of its path and of its
-/// value. The error is always about the override as written.
+/// Applies one override. A short path can have several meanings, and the first that accepts the
+/// value is taken. If none does, the error is about the first that names a setting.
 fn apply_one(scenario: &Scenario, setting: &str) -> Result<Scenario, Wording> {
     let (path, value) = parts(setting)?;
     let path = with_fault_id(scenario, path);
-    let error = match replace_value(scenario, &path, value) {
+    let mut error = match replace_value(scenario, &path, value) {
         Ok(changed) => return Ok(changed),
         Err(error) => error,
     };
     for explicit_path in explicit_paths(scenario, &path) {
-        if let Ok(changed) = replace_value(scenario, &explicit_path, value) {
-            return Ok(changed);
+        match (replace_value(scenario, &explicit_path, value), &error) {
+            (Ok(changed), _) => return Ok(changed),
+            (Err(invalid @ Refusal::Value(_)), Refusal::Path(_)) => error = invalid,
+            (Err(_), _) => {}
         }
     }
-    replace_value(scenario, &path, &expand_shorthand(value)).map_err(|_| error)
+    let (Refusal::Path(wording) | Refusal::Value(wording)) = error;
+    Err(wording)
+}
+
+/// The part of an override that is wrong.
+enum Refusal {
+    Path(Wording),
+    Value(Wording),
 }
 
 /// Lists the other meanings of a short path in a service graph, where names can collide. In
@@ -189,42 +213,12 @@ fn explicit_paths(scenario: &Scenario, path: &str) -> Vec<String> {
     }
 }
 
-/// Converts the short form of a target or a latency to RON: `n1 n2`, `50ms` or `1ms..10ms`.
-fn expand_shorthand(value: &str) -> String {
-    let words: Vec<&str> = value.split_whitespace().collect();
-    let are_nodes = words.iter().all(|word| word.parse::<Address>().is_ok());
-    match words[..] {
-        [node] if are_nodes => format!("Node({node:?})"),
-        _ if are_nodes => format!("Nodes({words:?})"),
-        _ if value.contains("..") => format!("Uniform({value:?})"),
-        _ => format!("Fixed({value:?})"),
-    }
-}
-
 /// Serializes the scenario, writes `value` at `path`, and parses the result.
-fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, Wording> {
+fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, Refusal> {
     let ron = slo::with_entry_for(scenario, path).to_ron();
     let names: Vec<&str> = path.split('.').map(str::trim).collect();
-    let edit = Edit::locate(&TokenizedScenario::new(&ron), &names)?;
-    if !is_single_value(value) {
-        return Err(Wording::new("this isn't a single value", "one value, such as `20` or `[db]`"));
-    }
-
-    let parse_with = |value: &str| {
-        parse::read_ron::<Scenario>(path, &edit.apply(&ron, value))
-            .map_err(|report| Wording::new(&*report.message, &*report.expected))
-    };
-    let mut changed = match parse_with(value) {
-        Ok(changed) => changed,
-        // Try the value again as a quoted string. Users rarely quote a string such as `200/s` on a
-        // command line.
-        Err(error) => match parse_with(&format!("{value:?}")) {
-            Ok(changed) => changed,
-            // If the field takes a string, the missing quotes were not the real mistake.
-            Err(quoted_error) if error.expected == EXPECTED_STRING => return Err(quoted_error),
-            Err(_) => return Err(error),
-        },
-    };
+    let edit = Edit::locate(&TokenizedScenario::new(&ron), &names).map_err(Refusal::Path)?;
+    let mut changed = read_edited(&ron, &edit, value).map_err(Refusal::Value)?;
 
     // A service graph's node count follows its replicas, unless the override has changed `nodes`.
     if let ProtocolSpec::Mesh(spec) = &changed.protocol
@@ -233,6 +227,28 @@ fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenari
         changed.nodes = spec.parts.nodes();
     }
     Ok(changed)
+}
+
+/// Parses the scenario `ron` with `value` written into it.
+fn read_edited(ron: &str, edit: &Edit<'_>, value: &str) -> Result<Scenario, Wording> {
+    let read = |value: &str| parse::read_value::<Scenario>(&edit.apply(ron, value));
+    let quoted = format!("{value:?}");
+    // The quotes keep a value such as `n1, n2` from becoming two items of a list.
+    if comma_separated(value).len() > 1 {
+        return read(&quoted);
+    }
+    if !is_single_value(value) {
+        return Err(Wording::new("this isn't a single value", "one value, such as `20` or `[db]`"));
+    }
+    match read(value) {
+        Ok(changed) => Ok(changed),
+        // Prose needs no quotes here, because the override ends where the value does.
+        Err(error) => match read(&quoted) {
+            // If the field takes a string, the missing quotes were not the real mistake.
+            Err(_) if error.expected != EXPECTED_STRING => Err(error),
+            result => result,
+        },
+    }
 }
 
 /// Returns whether the text is exactly one RON value, such as `20` or `[db]`, with nothing after
@@ -294,10 +310,8 @@ impl<'a> Edit<'a> {
             if let Some(OmittedField { name, offset }) = tokenized.omitted_field(at, name) {
                 return Ok(Edit { range: offset..offset, new_field: Some(name), nested_fields });
             }
-            match found {
-                Err(unknown_name) => return Err(unknown_name),
-                Ok(_legacy_field) => break,
-            }
+            // Something other than a service may have a field `takes`, and no `service_time`.
+            at = found.or_else(|_| tokenized.enter(at, written_name))?;
         }
         Ok(Edit { range: tokenized.range(at), new_field: None, nested_fields })
     }

@@ -8,6 +8,7 @@
 use super::overrides::{self, OverrideError};
 use super::setting_path::TokenizedScenario;
 use super::{PlannedSwitch, Scenario, build_simulation};
+use crate::lab::parse::read_value;
 use crate::lab::parse::translate_ron_errors::{Wording, one_of, same_name};
 use crate::mechanisms::catalogue::{monitoring, overload};
 use crate::mechanisms::{self, Mechanism, setting_id};
@@ -70,7 +71,7 @@ impl<'a> Toggle<'a> {
         }
         // A switch takes only `true` or `false`. Leave any other value to a field of the same name,
         // so that the error is about that field.
-        let is_boolean = value.parse::<bool>().is_ok();
+        let is_boolean = read_value::<bool>(value).is_ok();
         if !is_boolean && TokenizedScenario::new(&scenario.to_ron()).find(name).is_some() {
             return None;
         }
@@ -79,7 +80,7 @@ impl<'a> Toggle<'a> {
 
     /// Sets the switch from the start of the run, replacing any scheduled changes to it.
     fn apply(&self, scenario: &mut Scenario) -> Result<(), Wording> {
-        let Ok(on) = self.value.parse::<bool>() else {
+        let Ok(on) = read_value::<bool>(self.value) else {
             let message = format!("`{}` is a switch", self.switch);
             return Err(Wording::new(message, "`true` or `false`"));
         };

@@ -6,8 +6,11 @@
 //! them valid.
 
 use super::settings::Settings;
+use crate::lab::parse::source_map::{is_quote, to_ascii};
+use crate::lab::parse::spellings;
 use crate::lab::scenario::overrides;
 use crate::sim::Span;
+use crate::sim::time::{parse_range, split_range};
 
 /// The round values of a count, a share or a factor. A setting refuses those that it cannot take.
 const NUMBERS: [f64; 39] = [
@@ -143,24 +146,17 @@ enum Value {
 impl Value {
     /// Parses a value such as `5%`, `3`, `100/s`, `-200ms` or `150ms..300ms`.
     fn read(text: &str) -> Option<Value> {
-        let text = text.trim_matches('"');
-        if let Some(percent) = text.strip_suffix('%') {
-            let amount = percent.trim().parse::<f64>().ok()? / 100.0;
-            return Some(Value::Number { amount, unit: "%".to_owned() });
-        }
-
-        let (amount, unit) = text.split_at(text.find('/').unwrap_or(text.len()));
-        if let Ok(amount) = amount.parse::<f64>() {
+        let text = text.trim_matches(is_quote);
+        let (amount, per_time) = text.split_at(text.find('/').unwrap_or(text.len()));
+        if let Some(amount) = spellings::number(amount) {
+            let unit = if text.ends_with('%') { "%" } else { per_time };
             return amount.is_finite().then(|| Value::Number { amount, unit: unit.to_owned() });
         }
 
-        let unsigned = text.trim_start_matches(['-', '+']);
+        let unsigned = text.trim_start_matches(|c| matches!(to_ascii(c), '-' | '+'));
         let sign = text[..text.len() - unsigned.len()].to_owned();
-        let (least, most) = match unsigned.split_once("..") {
-            Some((least, most)) => (least, Some(Span::parse(most).ok()?)),
-            None => (unsigned, None),
-        };
-        Some(Value::Duration { sign, least: Span::parse(least).ok()?, most })
+        let (least, most) = parse_range(unsigned).ok()?.into_inner();
+        Some(Value::Duration { sign, least, most: split_range(unsigned).map(|_| most) })
     }
 
     fn text(&self) -> String {

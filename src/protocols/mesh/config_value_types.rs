@@ -15,6 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::sim::Span;
 use crate::sim::model::network::{TAIL_STEPS, tail};
+use crate::sim::time::{micros_per_unit, split_range};
 
 /// A map from names to values that preserves file order, which is also the call order for
 /// dependencies. Duplicate names are kept so that validation can report their position.
@@ -268,27 +269,29 @@ impl FromStr for PerTime {
     type Err = String;
 
     fn from_str(text: &str) -> Result<PerTime, String> {
-        parse_rate(text).ok_or_else(|| {
-            format!(
+        let Some((count, period)) = parse_rate(text) else {
+            if split_range(text).is_some() {
+                return Err(format!("`{text}` is a range; expected one rate, such as \"100/s\""));
+            }
+            return Err(format!(
                 "`{text}` isn't a request rate; expected a count per unit of time, such as \
                  \"100/s\" (s, m, h)"
-            )
-        })
+            ));
+        };
+        // A count is stored in thousandths, so 0.001 is the smallest.
+        if !(0.001..=1e9).contains(&count) {
+            return Err(format!("`{text}` is out of range; expected a count from 0.001 to 1e9"));
+        }
+        Ok(PerTime { thousandths: libm::round(count * 1_000.0) as u64, period })
     }
 }
 
-/// Parses a rate such as `100/s` or `20 / sec`. Only the first letter of the unit counts.
-fn parse_rate(text: &str) -> Option<PerTime> {
+/// Splits a rate such as `100/s` or `20 / sec` into its count and its period.
+fn parse_rate(text: &str) -> Option<(f64, Span)> {
     let (count, unit) = text.split_once('/')?;
-    let count: f64 = count.trim().parse().ok()?;
-    // A count is stored in thousandths, so 0.001 is the smallest.
-    if !(0.001..=1e9).contains(&count) {
-        return None;
-    }
-
-    let unit = unit.trim().to_lowercase();
-    let &(_, period) = UNITS.iter().find(|(letter, _)| unit.starts_with(letter))?;
-    Some(PerTime { thousandths: libm::round(count * 1_000.0) as u64, period })
+    let period = Span(micros_per_unit(unit.trim().trim_end_matches('.'))?);
+    let is_allowed = UNITS.iter().any(|(_, allowed)| *allowed == period);
+    is_allowed.then_some((count.trim().parse().ok()?, period))
 }
 
 impl Serialize for PerTime {
@@ -364,7 +367,7 @@ mod tests {
             assert_eq!((often.gap(), often.to_string().as_str()), (Span(gap), text));
         }
         assert_eq!("20 / sec".parse(), Ok(PerTime::second(20)));
-        for wrong in ["", "100", "/s", "x/s", "0/s", "-1/s", "1/", "1/day", "nan/s"] {
+        for wrong in ["", "100", "/s", "x/s", "0/s", "-1/s", "1/", "1/day", "1/ms", "nan/s"] {
             assert!(wrong.parse::<PerTime>().is_err(), "{wrong}");
         }
     }

@@ -9,9 +9,9 @@ use crate::english;
 use crate::lab::Change;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::script::validate;
-use crate::sim::Span;
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::Sentence;
+use crate::sim::time::parse_range;
 
 impl Lab {
     /// Says how a script keeps the comparison from showing what the change does.
@@ -24,7 +24,7 @@ impl Lab {
         let Change::Setting(text) = self.compared.change.as_ref()? else { return None };
         let other_scenario = self.comparison()?.session().scenario();
         let mut settings = overrides::settings(text).flat_map(overrides::parts);
-        let sets_duration = settings.any(|(_, value)| is_duration_or_range(value));
+        let sets_duration = settings.any(|(_, value)| parse_range(value.trim_matches('"')).is_ok());
         // A timer has changed only if a duration was set, and it is a setting of the protocol.
         if !sets_duration || other_scenario.protocol == self.session.scenario().protocol {
             return None;
@@ -68,10 +68,6 @@ impl Lab {
         let title = english::capitalised(&other_run.scenario().script().nth(line)?.title(line));
         Some(format!("{title} fails in the other run: {}.", validate::describe(&miss).message))
     }
-}
-
-fn is_duration_or_range(value: &str) -> bool {
-    value.split("..").all(|bound| Span::parse(bound).is_ok())
 }
 
 fn fires_node_timer(sentence: &Sentence) -> bool {

@@ -12,6 +12,7 @@ mod frame;
 mod manual;
 mod moments;
 mod routes;
+mod spellings;
 mod stage;
 mod stopping;
 mod subjects;
