@@ -84,9 +84,7 @@ fn write_animated_group(out: &mut String, elements: &str, changes: &[u64], durat
         _ => (["hidden", "visible"], changes),
     };
 
-    // A viewer that cannot animate uses the initial state, and so shows the first frame.
-    let initial = states[0];
-    let mut values = initial.to_owned();
+    let mut values = states[0].to_owned();
     let mut times = "0".to_owned();
     // Each change flips the state. SVG takes the times as fractions of the duration. A change at
     // the very end is skipped, because the animation restarts there.
@@ -95,9 +93,12 @@ fn write_animated_group(out: &mut String, elements: &str, changes: &[u64], durat
         let _ = write!(times, ";{:.5}", *at as f64 / duration as f64);
     }
 
+    // A viewer that cannot animate uses the group's own attribute. It shows the last frame, because
+    // nothing has happened yet in the first.
+    let still = if changes.last() == Some(&duration) { "visible" } else { "hidden" };
     let _ = writeln!(
         out,
-        "<g visibility=\"{initial}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" \
+        "<g visibility=\"{still}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" \
          values=\"{values}\" keyTimes=\"{times}\" dur=\"{}ms\" repeatCount=\"indefinite\"/>\n\
          {elements}</g>",
         duration / 1_000

@@ -98,6 +98,10 @@ fn a_range_of_a_run_is_recorded_and_animated() {
         );
     }
     assert!(svg.contains("<animate "));
+
+    // A viewer that cannot animate shows the outcome.
+    let mut groups = svg.split("<g visibility=").skip(1);
+    assert!(groups.any(|it| it.starts_with("\"visible") && it.contains("CRASHED")));
 }
 
 #[test]
