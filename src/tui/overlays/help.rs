@@ -46,9 +46,8 @@ const BORDER_COLUMNS: u16 = 4;
 const INTRODUCTION: [&str; 4] = [
     "A fault is a defect. An error is the incorrect internal state that it causes. A failure is \
      what clients see. You inject faults, and the lab shows the errors and failures.",
-    "Keys 1-9 inject a fault into the selected node, or into the leader if no node is selected. \
-     Then choose a variant with the arrows or its letter, or press the same digit for the first \
-     one.",
+    "Keys 1-9 inject a fault into the highlighted node, which is the leader at first. Then choose \
+     a variant with the arrows or its letter, or press the same digit for the first one.",
     "If you step back and inject a fault, the run branches. The original branch is kept.",
     "The mouse selects nodes, scrolls, and drags the timeline. Ctrl-c always quits.",
 ];

@@ -90,8 +90,8 @@ impl MeshSpec {
         if instances == nodes {
             return Ok(());
         }
-        let message =
-            format!("the services have {instances} instances in total, but `nodes` is {nodes}");
+        let total = english::count(instances, "instance");
+        let message = format!("the services have {total} in total, but `nodes` is {nodes}");
         Err(InvalidSetting {
             field: "nodes",
             message,

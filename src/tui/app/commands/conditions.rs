@@ -187,7 +187,7 @@ pub(super) fn has_fault(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     let is_empty = lab.session().signals().next().is_none() && lab.faults.is_empty();
-    require(!is_empty, "There is no fault, error or failure to explain yet.")
+    require(!is_empty, "This run has no fault, error or failure to explain yet.")
 }
 
 /// Requires a fix that is known or may still be found, or else a standard defence to show.
