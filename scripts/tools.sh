@@ -52,3 +52,15 @@ need_target() {
         rustup target add "$1"
     fi
 }
+
+# Usage: need_rust VERSION    Makes `cargo` use that version of Rust, such as 1.93.
+need_rust() {
+    if command -v micromamba >/dev/null; then
+        from_conda "rust-$1" "rust=$1"
+    else
+        may_install "Rust $1"
+        rustup toolchain install --profile minimal "$1"
+        export RUSTUP_TOOLCHAIN=$1
+    fi
+    [[ $(rustc --version) == "rustc $1."* ]]
+}
