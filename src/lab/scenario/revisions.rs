@@ -18,7 +18,8 @@ struct Release {
 }
 
 /// All releases, newest first.
-const RELEASES: [Release; 7] = [
+const RELEASES: [Release; 8] = [
+    Release { version: "0.8.0", replaced_since: 0 },
     Release { version: "0.7.0", replaced_since: 0 },
     Release { version: "0.6.0", replaced_since: 0 },
     Release { version: "0.5.0", replaced_since: 0 },
@@ -155,9 +156,9 @@ mod tests {
             .replace("“facebook-2021”", "“facebook-2021@0.2.0”");
         assert_eq!(pin(text, "0.2.0"), expected);
         let releases = |text| pinned_versions(text).iter().map(|it| it.release).collect::<Vec<_>>();
-        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.7.0", "0.3.0", "0.1.0"]);
-        assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.7.0", "0.2.0"]);
-        assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.7.0", "0.4.0"]);
+        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.8.0", "0.3.0", "0.1.0"]);
+        assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.8.0", "0.2.0"]);
+        assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.8.0", "0.4.0"]);
         assert!(releases(r#"Named("steady")"#).is_empty());
     }
 }
