@@ -31,4 +31,6 @@ fi
 cp page/* "$dist"
 # Compress here, so that the download is small regardless of the server's configuration.
 gzip -9 -n <"$built" >"$dist/lab.wasm.packed"
-du -h --apparent-size "$dist/lab.wasm.packed"
+# The size of the download. `du` would show the space on disk, which depends on the file system.
+awk -v bytes="$(wc -c <"$dist/lab.wasm.packed")" 'BEGIN { printf "%.1fM\t", bytes / 1048576 }'
+echo "$dist/lab.wasm.packed"
