@@ -6,10 +6,14 @@ cd "$(dirname "$0")"
 source ../scripts/tools.sh
 
 packages=()
-command -v chromium google-chrome >/dev/null || packages+=(chromium)
+./find-browser.sh >/dev/null || packages+=(chromium)
 command -v node >/dev/null || packages+=(nodejs)
 command -v npm >/dev/null || packages+=(npm)
 if [ ${#packages[@]} -gt 0 ]; then
+    if ! command -v apt-get >/dev/null; then
+        echo "This check needs ${packages[*]}. Install what is missing, and try again." >&2
+        exit 1
+    fi
     may_install "${packages[*]} with apt-get"
     apt-get update -q
     DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${packages[@]}"

@@ -22,7 +22,4 @@ share=${FAULTLAB_SHARE:-1/1}
 "$faultlab" scenarios | awk -v part="${share%/*}" -v parts="${share#*/}" \
     '/^[^ ]/ && ++count % parts + 1 == part { print $1 }' |
     xargs "$faultlab" link --page x --at "${AT:-10s}" | cut -d'#' -f2 >target/words
-# Chrome comes first, because Ubuntu's AppArmor rules allow its sandbox and not that of a Chromium
-# that was only unpacked.
-NODE_PATH=target/node_modules CHROMIUM=$(command -v google-chrome || command -v chromium) \
-    node test.cjs "$dist" target/words
+NODE_PATH=target/node_modules CHROMIUM=$(./find-browser.sh) node test.cjs "$dist" target/words
