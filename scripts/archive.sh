@@ -63,7 +63,8 @@ if [[ $host == *windows* ]]; then
     tried() { (cd elsewhere && "$name/$program" "$@"); }
 else
     archive=$name.tar.gz
-    tar -czf "$folder/$archive" "$name"
+    # Without this variable, the tar of macOS adds a hidden `._NAME` for each file with attributes.
+    COPYFILE_DISABLE=1 tar -czf "$folder/$archive" "$name"
     tar -xzf "$folder/$archive" -C elsewhere
     # Test with only the archive and the system's own tools available.
     tried() { (cd elsewhere && env -i HOME="$PWD" PATH=/usr/bin:/bin "$name/$program" "$@"); }
