@@ -24,6 +24,12 @@ original() {
     esac
 }
 
+# Usage: count_lines_not_in FILE    Counts the lines of standard input that the file lacks.
+# `grep -vxFf` is not portable: in some BSD versions, an empty line in the file matches every line.
+count_lines_not_in() {
+    awk 'FILENAME == ARGV[1] { kept[$0]; next } !($0 in kept) { lost++ } END { print lost + 0 }' "$1" -
+}
+
 # Prints each file after the commit that has its first version.
 first_versions() {
     git ls-tree -r --name-only "$pinned" -- "${paths[@]}" | sed "s/^/$pinned /"
@@ -46,7 +52,7 @@ while read -r commit file; do
     if [ ! -f "$file" ]; then
         change="was deleted"
     elif [[ $lists == *" $file "* ]]; then
-        lost=$(git show "$object" | grep --count --invert-match --line-regexp --fixed-strings --file="$file" || true)
+        lost=$(git show "$object" | count_lines_not_in "$file")
         [ "$lost" = 0 ] && continue
         change="has lost or changed lines"
     else
