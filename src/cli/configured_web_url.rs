@@ -5,7 +5,7 @@ use crate::cli::files;
 use crate::lab::parse::source_map::{is_blank, is_quote};
 
 /// The file in the configuration directory that holds the URL of the web build.
-const FILE: &str = "page.txt";
+pub(super) const FILE: &str = "page.txt";
 /// Maximum size of `page.txt` in bytes.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
 /// Prefixes that start a comment line in `page.txt`.
@@ -38,11 +38,22 @@ pub(super) fn resolve_url(page_flag: Option<&str>) -> Result<String> {
 
 /// Returns the first URL in `text`, ignoring comment lines. If no URL has a scheme such as
 /// `https://`, accepts a line such as `example.org/lab/`.
-fn first_url(text: &str) -> Option<&str> {
-    let lines =
-        text.lines().map(|line| line.trim_matches(is_blank)).filter(|line| !is_comment(line));
+pub(super) fn first_url(text: &str) -> Option<&str> {
+    let lines = content_lines(text);
     let with_scheme = lines.clone().flat_map(str::split_whitespace).find_map(url_with_scheme);
     with_scheme.or_else(|| lines.map(bare_url).find(|line| looks_like_url(line)))
+}
+
+/// Returns whether a text has nothing but comments and the URL of a web page. A link to a run, which
+/// has a fragment, does not count.
+pub(super) fn is_only_url(text: &str) -> bool {
+    let mut words = content_lines(text).flat_map(str::split_whitespace);
+    let (Some(word), None) = (words.next(), words.next()) else { return false };
+    (word.starts_with("http://") || word.starts_with("https://")) && !word.contains('#')
+}
+
+fn content_lines(text: &str) -> impl Iterator<Item = &str> + Clone {
+    text.lines().map(|line| line.trim_matches(is_blank)).filter(|line| !is_comment(line))
 }
 
 fn is_comment(line: &str) -> bool {

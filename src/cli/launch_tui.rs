@@ -25,7 +25,9 @@ use crate::tui::widgets::theme::THEMES;
 /// The subdirectory of the data directory that holds saved replays.
 const REPLAYS_DIR: &str = "replays";
 /// The file in the data directory that holds the name of the theme that the user chose last.
-const THEME_FILE: &str = "theme.txt";
+pub(super) const THEME_FILE: &str = "theme.txt";
+/// The file in the configuration directory that holds the user's key bindings.
+pub(super) const KEYMAP_FILE: &str = "keys.ron";
 /// Limits on the words and bytes of a title used in a replay's file name. File systems allow 255
 /// bytes per name, and some encrypted ones only 143.
 const NAME_WORDS_MAX: usize = 6;
@@ -118,7 +120,7 @@ pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Options {
     let mut keymap = None;
     let mut notice = None;
     if let Some(folder) = files::config_folder() {
-        let file = folder.join("keys.ron");
+        let file = folder.join(KEYMAP_FILE);
         let text = match files::read_if_there(&file, files::FILE_MAX_BYTES) {
             Ok(text) => text.unwrap_or_default(),
             Err(error) => {

@@ -24,6 +24,7 @@ mod launch_tui;
 mod output;
 mod progress_file;
 mod protective_defaults;
+mod recognise_file;
 mod report;
 mod resolve_run_argument;
 mod run_seeds;

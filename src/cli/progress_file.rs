@@ -15,7 +15,7 @@ use crate::lessons::{Damage, LessonProgress, Progress};
 
 const PROGRESS_FILE: &str = "progress.json";
 /// Lock file that excludes other instances during a read-modify-write.
-const LOCK: &str = "progress.lock";
+pub(super) const LOCK: &str = "progress.lock";
 
 /// Warnings about the damaged files that this process has found. They are printed again on exit,
 /// because a message on the screen is soon replaced, and a file that has been moved aside is never
@@ -109,6 +109,12 @@ fn load_progress_files(folder: &Path) -> LoadedProgress {
         }
     }
     loaded
+}
+
+/// Returns whether this is the name of the main progress file, or of any version's fallback file.
+pub(super) fn is_file_name(name: &str) -> bool {
+    let version = name.strip_prefix("progress-").and_then(|rest| rest.strip_suffix(".json"));
+    name == PROGRESS_FILE || version.is_some_and(|version| version.parse::<u32>().is_ok())
 }
 
 fn is_missing(path: &Path) -> bool {

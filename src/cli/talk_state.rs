@@ -11,8 +11,8 @@ use super::files::{self, ReadResult};
 use crate::lab::{read_ron, write_ron};
 use crate::talks::SavedTalk;
 
-const STATE_FILE: &str = "talk.ron";
-const COMMAND_FILE: &str = "talk-asked";
+pub(super) const STATE_FILE: &str = "talk.ron";
+pub(super) const COMMAND_FILE: &str = "talk-asked";
 const COMMAND_BYTES_MAX: u64 = 200;
 
 /// Reads the saved position of the last talk, if any.

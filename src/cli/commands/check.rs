@@ -1,4 +1,5 @@
-//! `faultlab check`: validates lessons, talks, scenarios and incidents, and runs each to its end.
+//! `faultlab check`: validates lessons, talks, scenarios, incidents and keymaps, and runs each one
+//! that has a run to its end.
 //!
 //! Each file gets an exit code of its own: `PASSED`, `NOT_AS_EXPECTED` if its run does not bear out
 //! something that it claims, or `BAD_INPUT` if it is invalid. The command exits with the highest.
@@ -9,7 +10,9 @@
 //!   reruns with other settings.
 //! - An incident, the model of a real outage, also claims the documented times and facts.
 //! - A talk claims that its steps go as written, and a replay that it reproduces its recording.
-//! - A lesson is only valid or invalid.
+//! - A lesson or a keymap is only valid or invalid.
+//!
+//! Clutter, such as `.DS_Store`, and faultlab's own files are skipped, and change no exit code.
 //!
 //! The `require_…_within_limit` calls refuse a run that would exceed the limit on simulated events.
 
@@ -17,9 +20,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use super::present;
-use crate::cli::files::{self, FolderSearch, Skip};
+use crate::cli::files::{self, Clutter, FolderSearch, Skip};
 use crate::cli::output::progress_line::{note_if_slow, set_task};
+use crate::cli::output::skipped_files;
 use crate::cli::output::text_layout::wrap_long_lines;
+use crate::cli::recognise_file::{OwnFile, is_keymap, starts_like_ron};
 use crate::cli::run_within_event_limit::{
     require_incident_within_limit, require_lesson_within_limit, require_talk_within_limit,
     require_what_ifs_within_limit, require_within_limit,
@@ -32,9 +37,12 @@ use crate::english;
 use crate::faults::FaultSpec;
 use crate::incidents;
 use crate::incidents::scenario_reference::unknown_name_error;
-use crate::lab::parse::FILE_BYTES_MAX;
+use crate::lab::parse::encoding::is_macos_metadata;
 use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::parse::source_map::has_field;
+use crate::lab::parse::source_map::{self, has_field};
+use crate::lab::parse::translate_ron_errors::{Wording, a as with_article};
+use crate::lab::parse::{self, FILE_BYTES_MAX};
+use crate::lab::replay::token;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::expectations::Spellings;
@@ -48,6 +56,7 @@ use crate::lessons::{LESSONS, Lesson, LessonStep};
 use crate::sim::Instant;
 use crate::talks::read_talk;
 use crate::tui::app::{lint_lesson, talk_rehearsal};
+use crate::tui::input::keymap::Keymap;
 
 /// The ending of the files that are checked in a folder.
 const ENDING: &str = ".ron";
@@ -60,12 +69,20 @@ pub struct Args {
     /// Files and directories to check [default: the built-in lessons, scenarios and incidents]
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
-    /// Check subdirectories too, except hidden ones and links
+    /// Check subdirectories too, except hidden ones, system folders and links
     #[arg(short, long)]
     recursive: bool,
     /// The random seed of each run [default: 1, or an incident's or saved scenario's own]
     #[arg(long)]
     seed: Option<u64>,
+}
+
+/// What became of one file.
+enum Outcome {
+    /// It was checked, and has this exit code.
+    Checked(u8),
+    Clutter(Clutter),
+    OwnFile(OwnFile),
 }
 
 /// Checks every file, continuing after failures, and returns the highest exit code.
@@ -83,7 +100,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
                 check_contents(name, text.as_bytes(), args.seed)?
             }
             _ if path.is_dir() => check_folder(path, args)?,
-            _ => check_file(path, args.seed)?,
+            _ => check_named_file(path, args.seed)?,
         });
     }
     Ok(ExitCode::from(highest(&codes)))
@@ -106,22 +123,34 @@ fn check_builtin_files(seed: Option<u64>) -> Result<u8> {
 /// Checks the files in a folder, and returns the highest exit code. The summary goes to standard
 /// error, because scripts expect standard output to have only the results of files.
 fn check_folder(folder: &Path, args: &Args) -> Result<u8> {
-    let search = FolderSearch::of(folder, ENDING, args.recursive);
+    let mut search = FolderSearch::of(folder, ENDING, args.recursive);
     let mut codes = Vec::new();
     for file in &search.files {
-        codes.push(check_file(file, args.seed)?);
+        let skip = match check_file(file, args.seed)? {
+            Outcome::Checked(code) => {
+                codes.push(code);
+                continue;
+            }
+            Outcome::Clutter(clutter) => Skip::Clutter(clutter),
+            Outcome::OwnFile(_) => Skip::OwnFile,
+        };
+        search.skipped.push((file.clone(), skip));
+    }
+    let is_own = |file: &mut PathBuf| OwnFile::with_usual_name(file).is_some();
+    for file in search.other_files.extract_if(.., is_own) {
+        search.skipped.push((file, Skip::OwnFile));
     }
 
     let name = folder.display();
     if codes.is_empty() {
         print_error(&format_args!(
-            "warning: nothing was checked: found no {ENDING} file in {name}"
+            "warning: nothing was checked: found no {ENDING} file to check in {name}"
         ));
     } else {
         let files = english::count(codes.len(), "file");
         print_error(&format_args!("Checked {files} in {name}: {}.", tally(&codes)));
     }
-    for line in omissions(&search, folder) {
+    for line in skipped_files::summary(&search, folder, ENDING) {
         print_error(&line);
     }
     for error in search.errors {
@@ -142,42 +171,44 @@ fn tally(codes: &[u8]) -> String {
     format!("{} passed, {} failed", english::thousands(passed), english::thousands(failed))
 }
 
-/// Describes what the search of `folder` left out, and why.
-fn omissions(search: &FolderSearch, folder: &Path) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (reason, noun, advice) in [
-        (Skip::NotRecursive, "folder", "Add --recursive to check subfolders."),
-        (Skip::Hidden, "hidden folder", "A hidden folder is checked only if you name it."),
-        (Skip::Link, "linked folder", "A linked folder is checked only if you name it."),
-    ] {
-        let mut names = Vec::new();
-        for (path, _) in search.skipped.iter().filter(|(_, skip)| *skip == reason) {
-            names.push(path.strip_prefix(folder).unwrap_or(path).display().to_string());
-        }
-        if !names.is_empty() {
-            let folders = english::count(names.len(), noun);
-            lines.push(format!("Skipped {folders}: {}. {advice}", names.join(", ")));
-        }
-    }
-    if search.other_files > 0 {
-        let others = english::count(search.other_files, "file");
-        lines.push(format!("Skipped {others} without the ending {ENDING}."));
-    }
-    for path in &search.truncated {
-        let limit = english::thousands(files::LISTED_MAX);
-        lines.push(format!("warning: only {limit} entries of {} were read", path.display()));
-    }
-    lines
+/// Checks a file that the command line names, and returns its exit code.
+fn check_named_file(path: &Path, seed: Option<u64>) -> Result<u8> {
+    let description = match check_file(path, seed)? {
+        Outcome::Checked(code) => return Ok(code),
+        Outcome::Clutter(clutter) => with_article(clutter.noun()),
+        Outcome::OwnFile(kind) => kind.description().to_owned(),
+    };
+    // This is no failure, because a pattern such as `*.ron` or `find` names such files too.
+    print_error(&format_args!("Skipped {}: it is {description}.", path.display()));
+    Ok(PASSED)
 }
 
-fn check_file(path: &Path, seed: Option<u64>) -> Result<u8> {
-    match files::read_bytes(path, FILE_BYTES_MAX as u64) {
-        Ok(bytes) => check_contents(&path.display().to_string(), &bytes, seed),
+/// Checks a file, unless it turns out not to be the user's work.
+fn check_file(path: &Path, seed: Option<u64>) -> Result<Outcome> {
+    let clutter = Clutter::of(path).filter(|clutter| clutter.is_automatic());
+    let bytes = match files::read_bytes(path, FILE_BYTES_MAX as u64) {
+        Ok(bytes) => bytes,
+        // The lock of Emacs is a link that leads nowhere.
+        Err(_) if clutter.is_some() && path.is_symlink() => Vec::new(),
         Err(error) => {
             print_error(&CliError::from(error));
-            Ok(BAD_INPUT)
+            return Ok(Outcome::Checked(BAD_INPUT));
         }
+    };
+
+    if is_macos_metadata(&bytes) {
+        return Ok(Outcome::Clutter(Clutter::MacOsFile));
     }
+    // A user who names an editor's backup wants to have it checked.
+    if let Some(clutter) = clutter
+        && !starts_like_ron(&bytes)
+    {
+        return Ok(Outcome::Clutter(clutter));
+    }
+    if let Some(kind) = OwnFile::of(path, &bytes) {
+        return Ok(Outcome::OwnFile(kind));
+    }
+    check_contents(&path.display().to_string(), &bytes, seed).map(Outcome::Checked)
 }
 
 /// Checks the contents of one file, prints the result and returns its exit code.
@@ -206,7 +237,15 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     let text = decode(name, bytes)?;
     let seed = chosen_seed.or_else(|| saved_seed(&text)).unwrap_or(resolve_run_argument::SEED);
 
-    if is_incident(&text) {
+    if token::is_meant(&text) {
+        examine_replay(
+            name,
+            &Replay::from_token(&text).map_err(|error| format!("{name}: {error}"))?,
+        )
+    } else if is_keymap(Path::new(name), &text) {
+        validate_keymap(name, &text)?;
+        Ok(Vec::new())
+    } else if is_incident(&text) {
         examine_incident(name, &text, chosen_seed)
     } else if is_lesson(&text) {
         validate_lesson(name, &text, seed)?;
@@ -214,7 +253,7 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     } else if is_talk(&text) {
         examine_talk(name, &text, seed)
     } else if is_replay(&text) {
-        examine_replay(name, &text)
+        examine_replay(name, &Replay::from_ron(name, &text)?)
     } else {
         examine_scenario(name, &text, seed)
     }
@@ -223,6 +262,22 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
 /// Only a replay file records the digest of its run.
 fn is_replay(text: &str) -> bool {
     has_field(text, "digest")
+}
+
+/// Prints a keymap's errors, except the last, which it returns.
+fn validate_keymap(name: &str, text: &str) -> Result<()> {
+    let mut errors = Vec::new();
+    for error in Keymap::default().take(name, text) {
+        let range = source_map::token_at(text, source_map::offset(text, error.line, error.column));
+        errors.push(parse::report(name, text, range, &Wording::new(error.message, error.expected)));
+    }
+    errors.sort_by_key(|error| (error.line, error.column));
+
+    let Some(last_error) = errors.pop() else { return Ok(()) };
+    for error in &errors {
+        print_error(error);
+    }
+    Err(last_error.into())
 }
 
 fn examine_incident(name: &str, text: &str, chosen_seed: Option<u64>) -> Result<Vec<String>> {
@@ -328,9 +383,9 @@ fn examine_talk(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
 }
 
 /// A replay claims only that it reproduces the recorded run.
-fn examine_replay(name: &str, text: &str) -> Result<Vec<String>> {
+fn examine_replay(name: &str, replay: &Replay) -> Result<Vec<String>> {
     set_task(&format!("Replaying {name}"));
-    let divergence = Replay::from_ron(name, text)?.reopen()?.parted;
+    let divergence = replay.reopen()?.parted;
     Ok(divergence.iter().map(ToString::to_string).collect())
 }
 

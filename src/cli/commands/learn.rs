@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf, absolute};
 
 use crate::cli::files;
-use crate::cli::files::FileError;
+use crate::cli::files::{Clutter, FileError};
 use crate::cli::resolve_run_argument::{is_file, require_kind, stem};
 use crate::cli::{CliError, Result, launch_tui};
 use crate::lab::decode;
@@ -106,7 +106,10 @@ pub fn read_user_lessons(paths: &[PathBuf]) -> Vec<OwnLesson> {
         // A path that cannot be listed as a folder is taken to be a single lesson file.
         let listing = files::by_name(path, EXTENSION);
         let is_folder = listing.is_ok();
-        let files = listing.unwrap_or_else(|_| vec![path.clone()]);
+        let files = match listing {
+            Ok(files) => files.into_iter().filter(|file| Clutter::of(file).is_none()).collect(),
+            Err(_) => vec![path.clone()],
+        };
         // Skip anything but regular files: a reload reads each lesson again, and reading a pipe a
         // second time would block forever.
         for file in files.iter().filter(|file| file.is_file()) {

@@ -17,6 +17,8 @@ use super::{
 /// Highest number that is added to a file name to make it unique. Numbers are needed for copies of
 /// a damaged file, and for saved runs with the same title.
 const NUMBERED_FILES_MAX: u32 = 100;
+/// What separates the name of a damaged file from the number of its copy.
+const DAMAGED_MARK: &str = ".damaged-";
 /// Maximum length of a symlink chain. Operating systems follow no more than this.
 const LINKS_MAX: usize = 40;
 /// Number of attempts to acquire the file lock, `LOCK_WAIT` apart. The total of three seconds is
@@ -167,7 +169,7 @@ pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
     let to_error = file_error(path, "set aside");
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     for number in 1..=NUMBERED_FILES_MAX {
-        let new_path = path.with_file_name(format!("{name}.damaged-{number}"));
+        let new_path = path.with_file_name(format!("{name}{DAMAGED_MARK}{number}"));
         // A rename replaces its destination, so first claim the name by creating an empty file.
         // That way no earlier damaged copy is overwritten.
         match File::create_new(&new_path) {
@@ -183,6 +185,12 @@ pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
     }
     let why = format!("there are {NUMBERED_FILES_MAX} damaged copies already");
     Err(FileError { path: path.clone(), doing: "set aside", why })
+}
+
+/// Returns the name that a file had before `set_aside` renamed it, or `None` for any other name.
+pub(crate) fn name_before_set_aside(name: &str) -> Option<&str> {
+    let (original, number) = name.rsplit_once(DAMAGED_MARK)?;
+    number.parse::<u32>().is_ok().then_some(original)
 }
 
 /// Removes an obsolete data file. Ignores errors, because a leftover file is harmless.

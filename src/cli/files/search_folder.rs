@@ -2,23 +2,27 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{FileError, LISTED_MAX, by_name};
+use super::{Clutter, FileError, LISTED_MAX, by_name};
 
-/// Why a subfolder was not read.
+/// Why a file or subfolder was not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Skip {
     NotRecursive,
-    Hidden,
+    Clutter(Clutter),
     /// A link could form a cycle, or lead out of the folder.
     Link,
+    /// A pipe, socket or device. Reading it could block for ever.
+    Special,
+    /// One of faultlab's own files. The search reads no file, so its caller adds these.
+    OwnFile,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct FolderSearch {
     /// Each folder's own files come before those of its subfolders, and both are sorted by name.
     pub files: Vec<PathBuf>,
-    /// The number of visible files with another ending.
-    pub other_files: u64,
+    /// The files with another ending, except clutter.
+    pub other_files: Vec<PathBuf>,
     pub skipped: Vec<(PathBuf, Skip)>,
     /// The folders of which only the first `LISTED_MAX` entries were read.
     pub truncated: Vec<PathBuf>,
@@ -52,16 +56,10 @@ impl FolderSearch {
     fn add(&mut self, entries: Vec<PathBuf>, ending: &str, is_recursive: bool) -> Vec<PathBuf> {
         let mut subfolders = Vec::new();
         for path in entries {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let is_hidden = name.starts_with('.');
-            if !path.is_dir() {
-                if name.ends_with(ending) {
-                    self.files.push(path);
-                } else if !is_hidden {
-                    self.other_files += 1;
-                }
-            } else if is_hidden {
-                self.skipped.push((path, Skip::Hidden));
+            if let Some(clutter) = Clutter::of(&path) {
+                self.skipped.push((path, Skip::Clutter(clutter)));
+            } else if !path.is_dir() {
+                self.add_file(path, ending);
             } else if path.is_symlink() {
                 self.skipped.push((path, Skip::Link));
             } else if is_recursive {
@@ -71,5 +69,15 @@ impl FolderSearch {
             }
         }
         subfolders
+    }
+
+    fn add_file(&mut self, path: PathBuf, ending: &str) {
+        if !path.to_string_lossy().ends_with(ending) {
+            self.other_files.push(path);
+        } else if path.exists() && !path.is_file() {
+            self.skipped.push((path, Skip::Special));
+        } else {
+            self.files.push(path);
+        }
     }
 }

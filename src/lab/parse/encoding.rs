@@ -25,6 +25,11 @@ pub fn decode(name: &str, bytes: &[u8]) -> Result<String, Report> {
 /// Decodes a file's bytes like `decode`, but without the size check, for callers that enforce their
 /// own limit.
 pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report> {
+    // Such a file can be valid UTF-16, and an error would then quote it as garbage.
+    if is_macos_metadata(bytes) {
+        let wording = Wording::new("this file is hidden macOS metadata", "text");
+        return Err(report(name, "", 0..0, &wording));
+    }
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => decode_utf16(name, rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => decode_utf16(name, rest, u16::from_be_bytes)?,
@@ -36,6 +41,11 @@ pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report
     };
     // Strip any remaining byte order mark: converting a file's encoding can leave it with two.
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// Returns whether a file is in the `AppleDouble` format of `._NAME`, or is a `.DS_Store`.
+pub(crate) fn is_macos_metadata(bytes: &[u8]) -> bool {
+    bytes.starts_with(b"\x00\x05\x16\x07") || bytes.starts_with(b"\x00\x00\x00\x01Bud1")
 }
 
 fn decode_utf16(name: &str, bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Result<String, Report> {

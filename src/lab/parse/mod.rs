@@ -284,7 +284,7 @@ pub(super) fn missing_field_report(name: &str, text: &str, field: &'static str) 
 }
 
 /// Builds the report for an error at a byte range.
-pub(super) fn report(name: &str, text: &str, range: Range<usize>, wording: &Wording) -> Report {
+pub(crate) fn report(name: &str, text: &str, range: Range<usize>, wording: &Wording) -> Report {
     report_as(Level::ERROR, name, text, range, wording)
 }
 

@@ -81,3 +81,190 @@ fn a_long_check_tells_a_log_what_it_is_simulating() {
     let note = note.expect("there is a note");
     assert!(note.ends_with("of 3600.000s: big.ron: nodes = 1000, until = 1h"), "{note}");
 }
+
+/// The start of a `._NAME` file. It is also valid UTF-16.
+const APPLE_DOUBLE: &[u8] = b"\0\x05\x16\x07\0\x02\0\0Mac OS X        \0\x02";
+const TALK_POSITION: &str = include_str!("../../stored/b5197a8c/talk-state.ron");
+const PROGRESS: &str = include_str!("../../stored/50805874/progress.json");
+
+fn usb_stick() -> Scratch {
+    let scratch = Scratch::new();
+    scratch
+        .write("stick/a.ron", VALID)
+        .write("stick/._a.ron", APPLE_DOUBLE)
+        .write("stick/_a.ron", APPLE_DOUBLE)
+        .write("stick/.DS_Store", b"\0\0\0\x01Bud1\0\0\x10")
+        .write("stick/.draft.ron", "(")
+        .write("stick/#a.ron#", "(")
+        .write("stick/a.ron~", VALID)
+        .write("stick/~$a.ron", b"\x03Ada   \xff")
+        .write("stick/__MACOSX/stick/._a.ron", APPLE_DOUBLE)
+        .write("stick/$Recycle.Bin/S-1-5-21/$R0AB1CD.ron", "(")
+        .write("stick/System Volume Information/IndexerVolumeGuid", "");
+    scratch
+}
+
+#[test]
+fn clutter_is_skipped_and_named() {
+    let scratch = usb_stick();
+    for arguments in [&["check", "stick"][..], &["check", "--recursive", "stick"]] {
+        let checked = scratch.run(arguments);
+        assert_eq!((checked.code, checked.out.lines().count()), (Some(0), 1), "{checked:?}");
+        assert_eq!(
+            checked.err,
+            "Checked 1 file in stick: 1 passed, 0 failed. \
+             Skipped 1 hidden file: .draft.ron. A hidden file is checked only if you name it. \
+             Skipped 3 hidden macOS metadata files: .DS_Store, ._a.ron, _a.ron. \
+             Skipped 3 system folders: $Recycle.Bin, System Volume Information, __MACOSX. \
+             Skipped 3 editor lock or backup files: #a.ron#, a.ron~, ~$a.ron."
+        );
+    }
+}
+
+#[test]
+fn a_folder_of_clutter_has_a_short_summary() {
+    let scratch = Scratch::new();
+    for number in 1..=7 {
+        scratch.write(&format!("stick/._{number}.ron"), APPLE_DOUBLE);
+    }
+    let checked = scratch.run(&["check", "stick"]);
+    assert_eq!(checked.code, Some(0), "{checked:?}");
+    assert!(checked.err.starts_with("warning: nothing was checked"), "{checked:?}");
+    assert!(checked.err.ends_with("._4.ron, ._5.ron and 2 more."), "{checked:?}");
+}
+
+#[test]
+fn a_named_file_is_checked_if_it_can_be_the_users_work() {
+    let scratch = usb_stick();
+    assert_eq!(scratch.run(&["check", "stick/.draft.ron"]).code, Some(2));
+    assert_eq!(scratch.run(&["check", "stick/._missing.ron"]).code, Some(2));
+    assert_eq!(scratch.run(&["check", "stick/a.ron~"]).out, "stick/a.ron~: ok\n");
+    for (file, kind) in [
+        ("stick/._a.ron", "a hidden macOS metadata file"),
+        ("stick/.DS_Store", "a hidden macOS metadata file"),
+        ("stick/~$a.ron", "an editor lock or backup file"),
+    ] {
+        let checked = scratch.run(&["check", file]);
+        assert_eq!(checked.err, format!("Skipped {file}: it is {kind}."));
+        assert_eq!((checked.code, checked.out.as_str()), (Some(0), ""));
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn the_lock_of_emacs_and_a_link_to_a_device_are_skipped() {
+    let scratch = Scratch::new();
+    scratch.write("course/a.ron", VALID);
+    for (target, link) in [("ada@host.123", "course/.#a.ron"), ("/dev/null", "course/b.ron")] {
+        std::os::unix::fs::symlink(target, scratch.path(link)).expect("a new link");
+    }
+    for path in ["course", "course/.#a.ron"] {
+        let checked = scratch.run(&["check", path]);
+        assert_eq!(checked.code, Some(0), "{checked:?}");
+        assert!(checked.err.contains("editor lock"), "{checked:?}");
+    }
+}
+
+#[test]
+fn other_commands_do_not_read_macos_metadata_as_text() {
+    let scratch = usb_stick();
+    let run = scratch.run(&["run", "stick/._a.ron"]);
+    assert!(run.code == Some(2) && run.err.contains("hidden macOS metadata"), "{run:?}");
+
+    scratch.write("lessons/._a.ron", APPLE_DOUBLE);
+    let learn = scratch.run(&["learn", "--lessons", "lessons"]);
+    assert!(learn.err.contains("contains no lesson file"), "{learn:?}");
+}
+
+#[test]
+fn the_data_folder_passes_even_with_damaged_state() {
+    let scratch = Scratch::new();
+    scratch
+        .write("data/progress.json", PROGRESS)
+        .write("data/progress.json.damaged-1", "\0\0")
+        .write("data/progress.lock", "")
+        .write("data/theme.txt", "light")
+        .write("data/scripts/a.ron", VALID);
+    for position in [TALK_POSITION, "(\n    ta", ""] {
+        let checked = scratch.write("data/talk.ron", position).run(&["check", "-r", "data"]);
+        assert_eq!((checked.code, checked.out.lines().count()), (Some(0), 1), "{checked:?}");
+        assert!(checked.err.contains("Skipped 5 of faultlab's own files: talk.ron"), "{checked:?}");
+    }
+}
+
+#[test]
+fn own_files_are_recognised_under_any_name() {
+    let scratch = Scratch::new();
+    scratch.write("a.ron", VALID);
+    let result = scratch.run(&["run", "a.ron", "--json", "--trace", "trace"]).out;
+    let trace = std::fs::read_to_string(scratch.path("trace")).expect("it was written");
+    for (text, kind) in [
+        (TALK_POSITION, "position in a talk"),
+        (PROGRESS, "your progress"),
+        (&PROGRESS[..100], "your progress"),
+        ("light\n", "colour theme"),
+        ("# Ours\nhttps://example.org/lab/\n", "URL of a web build"),
+        (&result, "output"),
+        (&trace, "output"),
+        (include_str!("../../../assets/themes/light.ron"), "built into"),
+        (include_str!("../../../assets/briefs/1-zones.ron"), "built into"),
+        (include_str!("../../../assets/glossary.ron"), "built into"),
+        (include_str!("../../../assets/lab-experiments.ron"), "built into"),
+    ] {
+        let checked = scratch.write("copy.ron", text).run(&["check", "copy.ron"]);
+        assert_eq!((checked.code, checked.out.as_str()), (Some(0), ""), "{checked:?}");
+        assert!(checked.err.contains(kind), "{checked:?}");
+    }
+}
+
+#[test]
+fn a_keymap_is_checked_under_any_name() {
+    let scratch = Scratch::new();
+    for (file, text) in [
+        ("a.ron", include_str!("../../../assets/keys.ron")),
+        ("a.ron", include_str!("../../stored/0024192f/keys.ron")),
+        ("a.ron", r#"{ "protocol": ["P"] }"#),
+        ("a.ron", r#"{ "mechanisms": [] }"#),
+        ("a.ron", r#"{ "run": "r" }"#),
+        ("keys.ron", "// Nothing yet.\n"),
+    ] {
+        let checked = scratch.write(file, text).run(&["check", file]);
+        assert_eq!(checked.out, format!("{file}: ok\n"), "{text}: {checked:?}");
+    }
+    for (file, text, errors) in [
+        ("a.ron", r#"{ "runs": ["r"], "why": ["bogus"] }"#, &["`runs` is not", "a.ron:1:26"][..]),
+        ("a.ron", r#"{ "run": ["q"] }"#, &["to `quit` and to `run`"]),
+        ("a.ron", r#"( "run": ["r"] )"#, &["a map such as"]),
+        ("keys.ron", r#"{ "rum": "r" }"#, &["`rum` is not an action"]),
+        ("keys.ron", "{", &["a map such as"]),
+    ] {
+        let checked = scratch.write(file, text).run(&["check", file]);
+        assert_eq!(checked.code, Some(2), "{checked:?}");
+        assert!(errors.iter().all(|error| checked.err.contains(error)), "{checked:?}");
+    }
+}
+
+#[test]
+fn a_broken_file_gets_the_same_error_under_the_name_of_an_own_file() {
+    let scratch = Scratch::new();
+    for text in [
+        r#"(title: "t", protocol: Raft(), talk: "a", beat: "b")"#,
+        r#"{ "title": "t", "protocol": "Raft" }"#,
+        r#"Talk(titel: "t""#,
+        "(protocol: Raft(",
+    ] {
+        let expected = scratch.write("mine.ron", text).run(&["check", "mine.ron"]).err;
+        for file in ["talk.ron", "data/talk.ron", "keys.ron", "config/keys.ron"] {
+            let checked = scratch.write(file, text).run(&["check", file]);
+            assert_eq!((checked.code, checked.err), (Some(2), expected.replace("mine.ron", file)));
+        }
+    }
+}
+
+#[test]
+fn a_file_with_a_replay_token_is_replayed() {
+    let scratch = Scratch::new();
+    let token = super::grade::play("steady", 1, &[], 1_001).to_token();
+    assert_eq!(scratch.write("a.txt", &token).run(&["check", "a.txt"]).out, "a.txt: ok\n");
+    assert_eq!(scratch.write("a.txt", &token[..30]).run(&["check", "a.txt"]).code, Some(2));
+}

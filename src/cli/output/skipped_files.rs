@@ -1,0 +1,84 @@
+//! The lines in which `faultlab check` says what it skipped in a folder.
+
+use std::path::Path;
+
+use itertools::Itertools;
+
+use crate::cli::files::{Clutter, FolderSearch, LISTED_MAX, Skip};
+use crate::english;
+
+/// Maximum number of names in a line about files that are not the user's. macOS leaves one such
+/// file beside every other.
+const NAMES_MAX: usize = 5;
+/// The reasons in the order of their lines. Those that may affect the user's work come first.
+const REASONS: [Skip; 10] = [
+    Skip::NotRecursive,
+    Skip::Clutter(Clutter::HiddenFolder),
+    Skip::Link,
+    Skip::Clutter(Clutter::HiddenFile),
+    Skip::Special,
+    Skip::Clutter(Clutter::MacOsFile),
+    Skip::Clutter(Clutter::SystemFolder),
+    Skip::Clutter(Clutter::SystemFile),
+    Skip::Clutter(Clutter::EditorFile),
+    Skip::OwnFile,
+];
+
+/// Describes what the search of `folder` for files with this `ending` left out, and why.
+pub(crate) fn summary(search: &FolderSearch, folder: &Path, ending: &str) -> Vec<String> {
+    let mut lines = Vec::new();
+    for reason in REASONS {
+        let mut paths = Vec::new();
+        for (path, _) in search.skipped.iter().filter(|(_, skip)| *skip == reason) {
+            paths.push(path.strip_prefix(folder).unwrap_or(path));
+        }
+        if !paths.is_empty() {
+            lines.push(line(reason, &paths));
+        }
+    }
+    if !search.other_files.is_empty() {
+        let others = english::count(search.other_files.len(), "file");
+        lines.push(format!("Skipped {others} without the ending {ending}."));
+    }
+    for path in &search.truncated {
+        let limit = english::thousands(LISTED_MAX);
+        lines.push(format!("warning: only {limit} entries of {} were read", path.display()));
+    }
+    lines
+}
+
+fn line(reason: Skip, paths: &[&Path]) -> String {
+    let count = paths.len();
+    let counted = match reason {
+        Skip::NotRecursive => english::count(count, "folder"),
+        Skip::Link => english::count(count, "linked folder"),
+        Skip::Special => english::count(count, "special file"),
+        Skip::Clutter(clutter) => english::count(count, clutter.noun()),
+        Skip::OwnFile => format!("{} of faultlab's own files", english::thousands(count)),
+    };
+
+    let advice = advice(reason);
+    // The advice is of use only to a user who sees every name.
+    let shown = if advice.is_some() { count } else { count.min(NAMES_MAX) };
+    let names = paths[..shown].iter().map(|path| path.display()).join(", ");
+    match advice {
+        Some(advice) => format!("Skipped {counted}: {names}. {advice}"),
+        None if shown < count => {
+            format!("Skipped {counted}: {names} and {} more.", english::thousands(count - shown))
+        }
+        None => format!("Skipped {counted}: {names}."),
+    }
+}
+
+/// Says how to check what was skipped, if it may be the user's work.
+const fn advice(reason: Skip) -> Option<&'static str> {
+    match reason {
+        Skip::NotRecursive => Some("Add --recursive to check subfolders."),
+        Skip::Link => Some("A linked folder is checked only if you name it."),
+        Skip::Clutter(Clutter::HiddenFolder) => {
+            Some("A hidden folder is checked only if you name it.")
+        }
+        Skip::Clutter(Clutter::HiddenFile) => Some("A hidden file is checked only if you name it."),
+        Skip::Clutter(_) | Skip::Special | Skip::OwnFile => None,
+    }
+}
