@@ -6,8 +6,11 @@ use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
 
-use crate::cli::files::{self, LISTED_MAX};
+use crate::cli::files::{self, Clutter, LISTED_MAX};
+use crate::cli::recognise_file::OwnFile;
 
+/// The reason for skipping clutter.
+pub(super) const NOT_A_SUBMISSION: &str = "its name is not that of a submission";
 /// What follows `Name_ID` in the names that Moodle gives to a student's folders and files.
 const MOODLE_MARK: &str = "_assignsubmission_";
 /// The extensions that are removed from a student's name. Any other ending stays, as in
@@ -16,8 +19,6 @@ const EXTENSIONS: [&str; 20] = [
     "ron", "replay", "token", "txt", "text", "md", "html", "htm", "eml", "csv", "json", "pdf",
     "doc", "docx", "odt", "rtf", "zip", "png", "jpg", "jpeg",
 ];
-/// The names that operating systems and teachers give to files that no student handed in.
-const CLUTTER: [&str; 4] = ["__macosx", "thumbs.db", "desktop.ini", "readme"];
 
 /// The student who handed in a file, if it is not a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,8 +61,8 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<Entry>, String> {
             let folder = folder.display();
             return Err(format!("{folder} has too many files; expected fewer than {LISTED_MAX}"));
         }
-        let kind = if is_clutter(&path) {
-            Some(EntryKind::Skipped("its name is not that of a submission"))
+        let kind = if let Some(reason) = reason_to_skip(&path) {
+            Some(EntryKind::Skipped(reason))
         } else if path.is_file() {
             Some(EntryKind::File)
         } else if path.is_dir() {
@@ -93,7 +94,7 @@ fn visit_folder(
         Ok(contents) => contents,
         Err(error) => return Some(EntryKind::Unreadable(error.why)),
     };
-    let is_empty = contents.iter().all(|path| is_clutter(path));
+    let is_empty = contents.iter().all(|path| reason_to_skip(path).is_some());
     pending.extend(contents);
     is_empty.then_some(EntryKind::EmptyFolder)
 }
@@ -104,10 +105,18 @@ fn mark_visited(folder: &Path, visited: &mut BTreeSet<PathBuf>) -> bool {
     visited.insert(canonical)
 }
 
-/// Returns whether a file is hidden, is a Microsoft Office lock file (`~$`), or is in `CLUTTER`.
-fn is_clutter(path: &Path) -> bool {
+/// Says why a file or folder is not a submission: it is clutter, a teacher's README, or the state
+/// that faultlab keeps beside a student's replays.
+fn reason_to_skip(path: &Path) -> Option<&'static str> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-    name.starts_with('.') || name.starts_with("~$") || CLUTTER.contains(&without_extensions(&name))
+    if Clutter::of(path).is_some() || without_extensions(&name) == "readme" {
+        return Some(NOT_A_SUBMISSION);
+    }
+    match OwnFile::with_usual_name(path) {
+        // The URL may be a link to a student's run.
+        Some(OwnFile::WebUrl) | None => None,
+        Some(_) => Some("it is one of faultlab's own files"),
+    }
 }
 
 impl Student {

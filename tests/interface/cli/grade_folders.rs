@@ -50,6 +50,26 @@ fn every_file_below_a_folder_has_a_row_or_a_note() {
 }
 
 #[test]
+fn clutter_and_saved_state_are_not_students() {
+    let (file, scratch) = (play("steady", 1, &[], 1_001).to_ron(), Scratch::new());
+    scratch
+        .write("class/Ann.ron", &file)
+        .write("class/Ann.ron~", &file)
+        .write("class/$RECYCLE.BIN/S-1-5-21/$R0AB1CD.ron", &file)
+        .write("class/System Volume Information/IndexerVolumeGuid", "")
+        .write("class/__MACOSX/class/._Ann.ron", b"\0\x05\x16\x07")
+        .write("class/Bob/talk.ron", include_str!("../../stored/b5197a8c/talk-state.ron"))
+        .write("class/Bob/theme.txt", "light")
+        .write("class/Cy/talk.ron", &file);
+    let graded = scratch.run(&["grade", "class", "--csv"]);
+    assert_eq!(marks(&graded), ["Ann=no", "Bob=missing", "Cy/talk=no"], "{graded:?}");
+    assert!(graded.err.contains("$RECYCLE.BIN"), "{graded:?}");
+
+    let graded = scratch.run(&["grade", "class/Ann.ron", "class/__MACOSX", "--csv"]);
+    assert_eq!(marks(&graded), ["Ann=no"], "{graded:?}");
+}
+
+#[test]
 #[cfg(unix)]
 fn links_neither_hide_a_student_nor_loop() {
     let scratch = Scratch::new();
