@@ -262,7 +262,10 @@ pub(crate) fn check_timer_range(
     if *found.0.start() >= TIMER_MIN && *found.0.end() <= TIMER_MAX {
         return Ok(());
     }
-    let message = format!("`{found}` is out of range");
+    // A single duration is checked as a range with equal ends.
+    let (low, high) = (found.0.start(), found.0.end());
+    let written = if low == high { low.to_string() } else { found.to_string() };
+    let message = format!("`{written}` is out of range");
     Err(InvalidSetting {
         field,
         message,

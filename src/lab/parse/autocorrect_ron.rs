@@ -295,10 +295,8 @@ impl LenientParser<'_> {
             }
             Error::ExpectedBoolean => unique_match(unquoted(token), &["true", "false"]),
             // `"5"` becomes `5`, and `"10%"` becomes `0.1`.
-            Error::ExpectedInteger if is_quoted => spellings::whole_number(written),
+            Error::ExpectedInteger if is_quoted => Some(spellings::integer(written)?.to_string()),
             Error::ExpectedFloat if is_quoted => Some(format!("{:?}", spellings::number(written)?)),
-            // The integer parser stops at the point of `3.0`.
-            Error::ExpectedComma if is_number => spellings::whole_number(written),
             // Rewrite an integer such as `0x1f` in decimal. Some integer fields are parsed as
             // floats, and the float parser accepts only decimal notation.
             _ if is_number => Some(spellings::integer(token)?.to_string()),

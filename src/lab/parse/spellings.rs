@@ -53,7 +53,7 @@ pub(super) fn with_variant(text: &str, owner: &str) -> Option<String> {
 
 /// Reads a number in any of RON's notations, or a percentage as a fraction.
 pub(crate) fn number(text: &str) -> Option<f64> {
-    let text: String = text.trim().chars().map(source_map::to_ascii).collect();
+    let text = with_ascii(text);
     if let Some(percent) = text.strip_suffix('%') {
         return Some(percent.trim_end().parse::<f64>().ok()? / 100.0);
     }
@@ -65,6 +65,7 @@ pub(crate) fn number(text: &str) -> Option<f64> {
 
 /// Reads a whole number without loss of precision: `0x1f`, `0o17`, `0b11`, `1_000` or `3u8`.
 pub(super) fn integer(text: &str) -> Option<i128> {
+    let text: &str = &with_ascii(text);
     let untyped = match text.split_once(['u', 'i']) {
         Some((digits, "8" | "16" | "32" | "64" | "128")) => digits,
         _ => text,
@@ -73,16 +74,8 @@ pub(super) fn integer(text: &str) -> Option<i128> {
     signed.or_else(|_| ron::from_str::<u64>(untyped).map(i128::from)).ok()
 }
 
-/// Writes a whole number in plain digits, even if it is written as `3.0` or `1e3`.
-pub(super) fn whole_number(text: &str) -> Option<String> {
-    /// Above this, an `f64` no longer holds every whole number.
-    const EXACT_MAX: f64 = 9e15;
-    if let Some(integer) = integer(text) {
-        return Some(integer.to_string());
-    }
-    let number = number(text)?;
-    let is_whole = number.fract() == 0.0 && number.abs() < EXACT_MAX && !text.contains('%');
-    is_whole.then(|| (number as i64).to_string())
+fn with_ascii(text: &str) -> String {
+    text.trim().chars().map(source_map::to_ascii).collect()
 }
 
 /// Says why a text that begins like a number was refused, if `error` does not name the real cause.
@@ -108,6 +101,9 @@ pub(super) fn refusal(text: &str, error: &Error) -> Option<Wording> {
         " without a unit"
     } else if text.contains(char::is_whitespace) && !text.ends_with('%') {
         " without spaces"
+    } else if text.contains('.') && *error == Error::ExpectedInteger {
+        // Even `1.000` is refused, because it may mean a thousand.
+        " without a decimal point"
     } else {
         ""
     };

@@ -191,8 +191,19 @@ fn apply_one(scenario: &Scenario, setting: &str) -> Result<Scenario, Wording> {
             (Err(_), _) => {}
         }
     }
-    let (Refusal::Path(wording) | Refusal::Value(wording)) = error;
-    Err(wording)
+    match error {
+        Refusal::Path(wording) => Err(wording),
+        Refusal::Value(wording) => Err(missing_comma(value).unwrap_or(wording)),
+    }
+}
+
+/// Detects a value that runs on into another override, as in `nodes=3 loss=1%`.
+fn missing_comma(value: &str) -> Option<Wording> {
+    let (before, _) = value.split_once('=')?;
+    let (_, name) = before.trim_end().rsplit_once([' ', ';'])?;
+    let is_name = name.starts_with(char::is_alphabetic) && !name.ends_with('.');
+    let message = format!("there is no comma before `{name}`");
+    is_name.then(|| Wording::new(message, "a comma between settings"))
 }
 
 /// The part of an override that is wrong.
@@ -410,6 +421,8 @@ mod tests {
             ("api.copies.more = 3", "has no fields"),
             ("networc.loss = 1%", "did you mean `network`?"),
             ("nodes = 3", "the services have"),
+            ("api.db.pool=3 api.copies=2", "no comma before `api.copies`"),
+            ("api.db.pool = 1,000, api.copies = 2", "expected `1000`"),
         ] {
             let text = set(&mesh, wrong).expect_err("it is wrong").to_string();
             assert!(text.contains(says), "{wrong}: {text}");

@@ -105,7 +105,7 @@ pub(crate) fn value_hint(field: &str, value: &str) -> Option<&'static str> {
         }
         "circuit_breaker" | "breaker" | "autoscale" | "cache" | "health_check" | "liveness"
         | "message_queue"
-            if matches!(value, "true" | "false") =>
+            if matches!(value.to_lowercase().as_str(), "true" | "false") =>
         {
             "write `()` to turn it on with its defaults, or `None` to turn it off"
         }

@@ -122,9 +122,10 @@ const TYPES: [Type; 15] = [
     Type {
         plain: "A",
         excluded: "0.5",
-        accepted: &["\"A\"", "A.0", "0xA", "+A", "“A”"],
+        accepted: &["\"A\"", "0xA", "+A", "“A”"],
         refused: &[
             ("A,000", "`A000`"),
+            ("A.000", "without a decimal point"),
             ("A,5", "comma"),
             ("A, B", "comma"),
             ("A..B", "is a range"),
