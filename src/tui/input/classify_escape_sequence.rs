@@ -355,8 +355,9 @@ fn modifiers_in(mask: u32, bits: &[(u32, KeyModifiers)]) -> KeyModifiers {
 /// Parses the three bytes after `ESC [ M`.
 fn parse_legacy_mouse(fields: &[u8]) -> Classification {
     match fields {
-        // A control byte is a key that has interrupted the sequence.
-        [.., 0..=0x1f] => Classification::Keys,
+        // A control byte is a key that has interrupted the sequence. It need not be the last byte,
+        // because the end of an unfinished paste is classified as a whole.
+        _ if fields.iter().any(|byte| *byte < MOUSE_OFFSET) => Classification::Keys,
         [buttons, column, row] => {
             let [buttons, column, row] =
                 [buttons, column, row].map(|byte| u16::from(*byte) - u16::from(MOUSE_OFFSET));

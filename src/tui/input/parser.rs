@@ -320,6 +320,13 @@ mod tests {
         assert!(read(&[&long]).len() <= PASTE_MAX + 20);
     }
 
+    #[test]
+    fn a_broken_mouse_report_in_an_unfinished_paste_is_text() {
+        for broken in ["\x1b[M\x01!!", "\x1b[M!\n!"] {
+            assert_eq!(read(&["\x1b[200~one", broken, "q"]), format!("paste<one{broken}> q"));
+        }
+    }
+
     /// Generates a mix of escape sequence fragments and arbitrary bytes.
     fn bytes() -> impl Strategy<Value = Vec<u8>> {
         let pieces = prop_oneof![
