@@ -222,12 +222,11 @@ pub fn main() -> color_eyre::Result<ExitCode> {
 
     // The progress line shows the current task of a slow command on the terminal.
     output::progress_line::start();
+    crate::tui::input::forced_exit::before_exit(print_damage_warnings);
     let result = dispatch(cli);
     output::progress_line::stop();
 
-    for warning in progress_file::damage_warnings() {
-        print_error(&format_args!("warning: {warning}\n"));
-    }
+    print_damage_warnings();
     match result {
         Ok(code) => Ok(code),
         Err(CliError::Unread) => Ok(ExitCode::from(BROKEN_PIPE)),
@@ -236,6 +235,12 @@ pub fn main() -> color_eyre::Result<ExitCode> {
             print_error(&error);
             Ok(ExitCode::from(BAD_INPUT))
         }
+    }
+}
+
+fn print_damage_warnings() {
+    for warning in progress_file::damage_warnings() {
+        print_error(&format_args!("warning: {warning}\n"));
     }
 }
 

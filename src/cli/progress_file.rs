@@ -12,6 +12,7 @@ use crate::cli::files;
 use crate::cli::files::ReadResult;
 use crate::lessons::progress::VERSION;
 use crate::lessons::{Damage, LessonProgress, Progress};
+use crate::tui::input::forced_exit::WriteGuard;
 
 const PROGRESS_FILE: &str = "progress.json";
 /// Lock file that excludes other instances during a read-modify-write.
@@ -48,6 +49,7 @@ pub fn load(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
 /// # Errors
 /// Fails if the file cannot be written. Also reports a damaged file that was moved aside.
 pub fn save(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
+    let _finishes_before_exit = WriteGuard::new();
     let _lock = files::lock(&folder.join(LOCK));
     let LoadedProgress { mut progress, merged_files, write_path, warning } =
         load_progress_files(folder);

@@ -1,12 +1,16 @@
-//! A progress meter for the simulation that a lesson needs before it can show its next page.
+//! A progress meter for slow work, such as the simulation before a lesson's next page.
 //!
 //! The thread that simulates updates the meter. The thread that waits reads it, and can cancel the
 //! work. Progress is counted in *beats*, the pages of a lesson, and in simulated time within a
 //! beat.
+//!
+//! Work is *stoppable* from its first call of `must_stop` until it calls `commit`. A request to stop
+//! is accepted only in between, and then makes `commit` fail. The screen therefore never offers a
+//! stop that would not happen.
 
-use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::sim::Span;
 
@@ -22,8 +26,14 @@ struct Readings {
     beats: Count,
     /// The simulated microseconds of the current beat.
     time: Count,
-    is_asked_to_stop: AtomicBool,
-    has_stopped: AtomicBool,
+    stop: Mutex<Stop>,
+}
+
+#[derive(Debug, Default)]
+struct Stop {
+    is_possible: bool,
+    is_requested: bool,
+    has_happened: bool,
 }
 
 #[derive(Debug, Default)]
@@ -71,17 +81,31 @@ impl Meter {
     /// Returns whether the work must be abandoned. Its result is then incomplete.
     ///
     /// The simulating thread polls this. The call acknowledges a pending request to stop, which
-    /// [`Meter::has_stopped`] reports from then on.
+    /// [`Meter::has_stopped`] reports from then on. Work that polls must end with [`Meter::commit`].
     pub fn must_stop(&self) -> bool {
-        if self.readings.is_asked_to_stop.load(Relaxed) {
-            self.readings.has_stopped.store(true, Relaxed);
-        }
-        self.has_stopped()
+        let mut stop = self.stop();
+        stop.is_possible = true;
+        stop.has_happened |= stop.is_requested;
+        stop.has_happened
+    }
+
+    /// Ends the stoppable part of the work. Returns `false` if it was stopped, in which case the
+    /// caller must discard its result.
+    #[must_use]
+    pub fn commit(&self) -> bool {
+        let mut stop = self.stop();
+        stop.has_happened |= stop.is_possible && stop.is_requested;
+        stop.is_possible = false;
+        !stop.has_happened
     }
 
     /// Returns whether any work has been abandoned. A request that came too late does not count.
     pub fn has_stopped(&self) -> bool {
-        self.readings.has_stopped.load(Relaxed)
+        self.stop().has_happened
+    }
+
+    fn stop(&self) -> MutexGuard<'_, Stop> {
+        self.readings.stop.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -96,13 +120,44 @@ impl Meter {
         all_beats.or(current_beat)
     }
 
+    pub fn is_stoppable(&self) -> bool {
+        self.stop().is_possible
+    }
+
+    /// Requests a stop if the work is stoppable now. Returns whether it has stopped or will stop.
+    pub fn try_to_stop(&self) -> bool {
+        let mut stop = self.stop();
+        stop.is_requested |= stop.is_possible;
+        stop.is_requested
+    }
+
+    /// Requests a stop in advance, so that the next stoppable work stops at its first chance.
+    #[cfg(test)]
     pub fn ask_to_stop(&self) {
-        self.readings.is_asked_to_stop.store(true, Relaxed);
+        self.stop().is_requested = true;
     }
 
     pub fn reset(&self) {
         self.count_beats(0, 0);
-        self.readings.is_asked_to_stop.store(false, Relaxed);
-        self.readings.has_stopped.store(false, Relaxed);
+        *self.stop() = Stop::default();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stop_is_accepted_only_if_it_will_discard_the_result() {
+        let meter = Meter::default();
+        assert!(!meter.is_stoppable() && !meter.try_to_stop(), "the work has not polled");
+        assert!(!meter.must_stop());
+        assert!(meter.commit());
+        assert!(!meter.is_stoppable() && !meter.try_to_stop(), "the result is final");
+
+        assert!(!meter.must_stop());
+        assert!(meter.is_stoppable() && meter.try_to_stop());
+        assert!(!meter.commit(), "a request after the last poll counts too");
+        assert!(meter.has_stopped());
     }
 }

@@ -126,6 +126,11 @@ impl Pty {
         master.resize(pty_size(cols, rows)).expect("resized");
     }
 
+    /// Writes to the screen without the program's knowledge, as another process might.
+    pub fn scribble(&self, text: &str) {
+        self.with_shared(|shared| shared.emulator.process(text.as_bytes()));
+    }
+
     fn with_shared<T>(&self, at: impl FnOnce(&mut Shared) -> T) -> T {
         at(&mut self.shared.lock().unwrap_or_else(std::sync::PoisonError::into_inner))
     }

@@ -13,6 +13,7 @@ use super::{
     FILE_MAX_BYTES, FileError, decode_text, describe_io_error, file_error, read_limited,
     sync_if_supported,
 };
+use crate::tui::input::forced_exit::WriteGuard;
 
 /// Highest number that is added to a file name to make it unique. Numbers are needed for copies of
 /// a damaged file, and for saved runs with the same title.
@@ -35,6 +36,7 @@ const RENAME_RETRIES: u32 = if cfg!(windows) { 25 } else { 0 };
 /// # Errors
 /// Fails if the file cannot be written. Its previous contents are then unchanged.
 pub fn write(path: &Path, text: &str) -> Result<(), FileError> {
+    let _finishes_before_exit = WriteGuard::new();
     let path = &resolve_symlinks(path);
     let to_error = file_error(path, "write");
     let temporary = write_temporary(path, text).map_err(&to_error)?;
@@ -64,6 +66,7 @@ pub fn write_new(
     ending: &str,
     text: &str,
 ) -> Result<PathBuf, FileError> {
+    let _finishes_before_exit = WriteGuard::new();
     let numbered_name = |number| match number {
         1 => format!("{stem}.{ending}"),
         _ => format!("{stem}-{number}.{ending}"),
@@ -165,6 +168,7 @@ pub fn lock(path: &Path) -> Option<File> {
 /// # Errors
 /// Fails if the file cannot be moved or all names are taken.
 pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
+    let _finishes_before_exit = WriteGuard::new();
     let path = &resolve_symlinks(path);
     let to_error = file_error(path, "set aside");
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();

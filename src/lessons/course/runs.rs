@@ -33,6 +33,8 @@ use crate::sim::{FaultId, Instant, Span};
 
 /// While the clock runs, the picture is read this many times in one move.
 const SLICES: u64 = 200;
+/// Number of simulation steps between checks for a request to stop.
+const STEPS_PER_POLL: u64 = 256;
 /// While the clock is stopped, a move that has not come to rest after this many events is cut off.
 const EVENTS_MAX: usize = 5_000;
 /// The most frames in the animation of one beat.
@@ -336,7 +338,13 @@ impl Run {
                 stored.now = target;
                 return true;
             }
-            return self.session.advance_to(target, u64::MAX);
+            // One slice of a long move can take seconds.
+            while !self.session.advance_to(target, STEPS_PER_POLL) {
+                if self.meter.must_stop() {
+                    return false;
+                }
+            }
+            return true;
         }
 
         self.timed_move = None;

@@ -147,7 +147,7 @@ impl Deck {
         let mut ahead = player.clone();
         ahead.meter = meter.clone();
         ahead.solved_turn(self.slides[stop.step_index()].index);
-        if meter.has_stopped() {
+        if !meter.commit() {
             return false;
         }
         // Detach the meter, so that it cannot cancel a later simulation. Only this method works on

@@ -21,7 +21,7 @@ pub(super) fn number_key_index(command: Command) -> Option<usize> {
 impl LessonScreen {
     fn save(&self, context: &Context<'_>) -> Vec<Request> {
         // The user interrupted a simulation, so the player is incomplete and will be discarded.
-        if self.player.meter.has_stopped() {
+        if !self.lesson().meter.commit() {
             return Vec::new();
         }
         match context.options.save_progress(&self.name, &self.lesson().progress) {

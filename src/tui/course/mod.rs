@@ -84,11 +84,16 @@ impl LessonScreen {
     }
 
     /// Switches to an edited version of the lesson, as near to the same beat as possible.
-    pub fn revise(&mut self, lesson: Arc<CourseLesson>) {
-        if lesson != self.player.lesson {
-            self.player.revise(lesson);
-            self.start_animation(0);
+    pub fn revise(&mut self, lesson: Arc<CourseLesson>) -> Vec<Request> {
+        if lesson == self.player.lesson {
+            return Vec::new();
         }
+        let requests = self.undo_if_interrupted(|screen| {
+            screen.player.revise(lesson);
+            screen.start_animation(0);
+            None
+        });
+        requests.unwrap_or_default()
     }
 
     /// Carries out `change`, which may run simulations. If the learner interrupts them, the player
@@ -97,13 +102,16 @@ impl LessonScreen {
         &mut self,
         change: impl FnOnce(&mut LessonScreen) -> Option<Vec<Request>>,
     ) -> Option<Vec<Request>> {
-        let before = self.player.clone();
+        // The question of a retry has a meter of its own, which nothing stops.
+        let meter = self.lesson().meter.clone();
+        let player_before = self.player.clone();
+        let failed_lesson_before = self.failed_lesson.clone();
         let requests = change(self);
-        // The clone shares its meter with the player, so it sees an interruption during `change`.
-        if !before.meter.has_stopped() {
+        if meter.commit() {
             return requests;
         }
-        self.player = before;
+        self.player = player_before;
+        self.failed_lesson = failed_lesson_before;
         self.show_last_frame();
         Some(say("Stopped. Nothing has changed."))
     }

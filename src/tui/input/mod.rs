@@ -15,6 +15,8 @@ pub(crate) mod command;
 #[cfg(feature = "terminal")]
 mod convert_crossterm;
 mod event;
+#[cfg(feature = "terminal")]
+pub(crate) mod forced_exit;
 pub mod keymap;
 mod line_editor;
 #[cfg(all(feature = "terminal", not(unix)))]

@@ -46,8 +46,10 @@ pub(crate) fn set_mouse_capture(out: &mut impl Write, capture: bool) -> io::Resu
 /// Restores the terminal if it was set up. Errors are ignored, since there is nowhere to report
 /// them.
 pub(crate) fn restore() {
+    // A second thread must not return, and perhaps exit, while the first is halfway through.
+    let mut stdout = io::stdout().lock();
     if IS_RAW_MODE.swap(false, Ordering::Relaxed) {
-        reset_modes(&mut io::stdout());
+        reset_modes(&mut stdout);
         let _ = disable_raw_mode();
     }
 }

@@ -6,8 +6,10 @@
 
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::UnixStream;
+use std::pin::pin;
+use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
-use std::{io, process, thread};
+use std::{io, thread};
 
 use crossterm::event::{Event, KeyCode, KeyModifiers};
 use nix::errno::Errno;
@@ -15,11 +17,12 @@ use nix::sys::select::{FdSet, select};
 use nix::sys::time::{TimeVal, TimeValLike};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
+use tokio::task::coop::unconstrained;
 
+use super::forced_exit::{EXIT_TIMEOUT, exit_now};
 use super::keymap::Keymap;
 use super::parser::Parser;
 use super::{EVENTS_MAX, TimedEvent};
-use crate::tui::input::restore_terminal;
 use crate::tui::input::restore_terminal::HANGUP_EXIT_CODE;
 
 /// The longest pause allowed within an escape sequence. A terminal sends a sequence at once,
@@ -28,8 +31,6 @@ const PAUSE_MAX: Duration = Duration::from_millis(50);
 /// Capacity of the queue from the reader thread, in batches. The events of one read form one batch,
 /// so that a paste is not split.
 const BATCHES_MAX: usize = 512;
-/// Time allowed for a clean exit after Ctrl-c or a terminal hang-up.
-const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A stream of terminal events. Dropping it stops the reader thread.
 #[derive(Debug)]
@@ -64,6 +65,11 @@ impl Input {
         while let Ok(batch) = self.events.try_recv() {
             events.extend(batch);
         }
+        // The caller does not yield to tokio, whose budget for the task might hide the signal.
+        let resized = pin!(unconstrained(self.resized.recv()));
+        if resized.poll(&mut Context::from_waker(Waker::noop())).is_ready() {
+            events.push(resize_event());
+        }
     }
 
     /// Like [`Input::next`], with the time at which each event was read.
@@ -77,14 +83,18 @@ impl Input {
                 events.len() - before
             }
             _ = self.resized.recv() => {
-                // Report a resize even if the new size cannot be read, because the next frame
-                // queries the size again.
-                let (width, height) = crossterm::terminal::size().unwrap_or_default();
-                events.push((Instant::now(), Event::Resize(width, height)));
+                events.push(resize_event());
                 1
             }
         }
     }
+}
+
+fn resize_event() -> TimedEvent {
+    // Report a resize even if the new size cannot be read, because the next frame queries the size
+    // again.
+    let (width, height) = crossterm::terminal::size().unwrap_or_default();
+    (Instant::now(), Event::Resize(width, height))
 }
 
 /// Why the thread that reads the terminal stopped.
@@ -178,9 +188,6 @@ fn force_exit_if_stuck(reason: &StopReason, drop_signal: &UnixStream) {
     let readable = wait_readable([drop_signal.as_fd(); 2], Some(EXIT_TIMEOUT));
     let is_input_dropped = readable.is_ok_and(|[is_readable, _]| is_readable);
     if !is_input_dropped {
-        // Lock stdout so that no frame is drawn after the terminal is restored.
-        let _lock = io::stdout().lock();
-        restore_terminal::restore();
-        process::exit(i32::from(*code));
+        exit_now(*code);
     }
 }

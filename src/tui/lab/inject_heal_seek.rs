@@ -9,7 +9,8 @@ use super::waiting::Wait;
 use crate::english;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
-use crate::lab::{Fault, Kind, Origin, RunCommand, Seek};
+use crate::lab::{Fault, Kind, Origin, RunCommand, Seek, Session};
+use crate::lessons::meter::Meter;
 use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -295,6 +296,11 @@ impl Lab {
     /// Advances to the next milestone (an election, fault, error or failure), simulating further if
     /// none is known yet. Returns whether one was found.
     pub fn next_milestone(&mut self) -> bool {
+        self.next_milestone_unless_stopped(&Meter::default()) == Some(true)
+    }
+
+    /// Like `next_milestone`, but returns `None` and stays in place if `meter` stops the search.
+    pub(crate) fn next_milestone_unless_stopped(&mut self, meter: &Meter) -> Option<bool> {
         let position = self.session.position().moves;
         let is_already_simulated = self
             .session
@@ -303,28 +309,40 @@ impl Lab {
             .take_while(|milestone| milestone.moves > position)
             .any(|milestone| milestone.kind() != Kind::Commit);
         if is_already_simulated {
-            return self.seek(Seek::Next(None));
+            return Some(self.seek(Seek::Next(None)));
         }
 
-        if position < self.session.frontier().moves {
+        // Search in a copy, which a stop can discard.
+        let is_in_past = position < self.session.frontier().moves;
+        let mut ahead = self.session.clone();
+        if is_in_past {
+            ahead.seek(Seek::End);
+        }
+        let is_found = Lab::simulate_to_milestone(&mut ahead, meter);
+        if !meter.commit() {
+            return None;
+        }
+
+        // A seek also resets the pace of playback.
+        if is_in_past {
             self.seek(Seek::End);
         }
+        self.session = ahead;
         self.running = false;
-        let is_found = self.simulate_to_milestone();
         self.select_newest();
-        is_found
+        Some(is_found)
     }
 
     /// Steps until a milestone other than a commit. Returns `false` if there is none within reach.
-    fn simulate_to_milestone(&mut self) -> bool {
-        let has_scheduled_fault = event_glyphs::planned(&self.session).is_some();
+    fn simulate_to_milestone(session: &mut Session, meter: &Meter) -> bool {
+        let has_scheduled_fault = event_glyphs::planned(session).is_some();
         let steps_max = if has_scheduled_fault { SCHEDULED_STEPS_MAX } else { SEARCH_STEPS_MAX };
         for _ in 0..steps_max {
-            let first_new_record = self.session.next_record();
-            if !self.session.step() {
+            let first_new_record = session.next_record();
+            if meter.must_stop() || !session.step() {
                 return false;
             }
-            let newest_first = self.session.milestones().rev();
+            let newest_first = session.milestones().rev();
             let mut new = newest_first.take_while(|milestone| milestone.record >= first_new_record);
             if new.any(|milestone| milestone.kind() != Kind::Commit) {
                 return true;

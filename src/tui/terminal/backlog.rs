@@ -38,9 +38,23 @@ impl Backlog {
         self.events.iter().any(|(_, event)| matches!(Event::from(event), Event::Key(_)))
     }
 
-    /// Returns whether Esc or Ctrl-c is among the `events` from index `first` on.
-    pub fn has_cancel_key_from(&self, first: usize) -> bool {
-        self.events[first..].iter().any(|(_, event)| is_cancel_key(&Event::from(event)))
+    /// Counts the presses of Esc among the `events`.
+    pub fn count_escapes(&self) -> usize {
+        self.events.iter().filter(|(_, event)| is_escape(&Event::from(event))).count()
+    }
+
+    /// Returns whether Ctrl-c is queued.
+    pub fn has_interrupt(&self) -> bool {
+        self.items.iter().any(|item| is_control_item(item, 'c'))
+            || self.events.iter().any(|(_, event)| is_control(&Event::from(event), 'c'))
+    }
+
+    /// Removes each queued Ctrl-z. Returns whether there was one.
+    pub fn take_suspend_key(&mut self) -> bool {
+        let count_before = self.items.len() + self.events.len();
+        self.items.retain(|item| !is_control_item(item, 'z'));
+        self.events.retain(|(_, event)| !is_control(&Event::from(event), 'z'));
+        self.items.len() + self.events.len() < count_before
     }
 
     /// Discards the queued input, which was meant for a screen that the user had not seen yet.
@@ -49,22 +63,25 @@ impl Backlog {
         let mut keeps_next_escape = escape_keys == EscapeKeys::KeepFirst;
         let mut should_keep = |event: &Event| match event {
             Event::Key(Key { code: Code::Esc, .. }) => std::mem::take(&mut keeps_next_escape),
-            Event::Key(Key { code: Code::Char('z'), held }) => held.control,
             Event::Resize(..) => true,
-            _ => is_cancel_key(event),
+            _ => is_control(event, 'c') || is_control(event, 'z'),
         };
         self.items.retain(|item| matches!(item, InputItem::Event(event) if should_keep(event)));
         self.events.retain(|(_, event)| should_keep(&Event::from(event)));
     }
 }
 
-/// Returns whether the event is Esc or Ctrl-c. These cancel slow work under every keymap.
-const fn is_cancel_key(event: &Event) -> bool {
-    match event {
-        Event::Key(Key { code: Code::Char('c'), held }) => held.control,
-        Event::Key(Key { code: Code::Esc, .. }) => true,
-        _ => false,
-    }
+const fn is_escape(event: &Event) -> bool {
+    matches!(event, Event::Key(Key { code: Code::Esc, .. }))
+}
+
+/// Returns whether the event is Ctrl with `letter`.
+pub(super) fn is_control(event: &Event, letter: char) -> bool {
+    matches!(event, Event::Key(key) if key.held.control && key.code == Code::Char(letter))
+}
+
+fn is_control_item(item: &InputItem, letter: char) -> bool {
+    matches!(item, InputItem::Event(event) if is_control(event, letter))
 }
 
 /// Returns whether `next` makes the item before it pointless.

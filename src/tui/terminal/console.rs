@@ -1,4 +1,4 @@
-//! The terminal's screen and keyboard, which stay responsive during slow work.
+//! The terminal's screen, keyboard and signals, which stay responsive during slow work.
 //!
 //! One key can start seconds of work, such as opening a lesson. That work runs on a worker thread,
 //! which borrows the application's `State`, so no normal frame can be drawn. Meanwhile, the console
@@ -7,72 +7,168 @@
 //! ```text
 //! Working ██████······ 1.4 s   Esc stops
 //! ```
+//!
+//! A resize, Ctrl-l, Ctrl-z, Ctrl-c and signals need no state, so they take effect during the work.
 
 use std::io::{self, Stdout};
 use std::mem::ManuallyDrop;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use ratatui::Terminal;
-use ratatui::backend::{Backend, CrosstermBackend};
-use ratatui::buffer::CellDiffOption;
-use ratatui::layout::Rect;
+use ratatui::backend::CrosstermBackend;
+use ratatui::buffer::Buffer;
+use tokio::sync::mpsc::error::TryRecvError;
 
-use super::backlog::{Backlog, EscapeKeys};
+use super::backlog::{Backlog, EscapeKeys, is_control};
+use super::signal_thread::SignalQueue;
+use super::signals::{self, Caught};
 use super::worker::{self, Wait, Work};
+use super::{EXIT_SIGNAL_BASE, set_up_terminal};
 use crate::tui::app::controllers::open_home_selection;
 use crate::tui::app::draw;
 use crate::tui::app::state::{OpenScreen, Overlay, State};
+use crate::tui::input::forced_exit::{exit_now, finish_writes};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::input::{Input, paste_detection};
+use crate::tui::input::paste_detection::InputItem;
+use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, restore, set_mouse_capture};
+use crate::tui::input::{Event, Input, paste_detection};
 
+/// Work this short may finish, and save its result, before Ctrl-c or a signal ends the program.
+const FINISHING_MAX: Duration = Duration::from_millis(200);
+/// How often the console checks for the signal that ends a suspension.
+const RESUME_POLL: Duration = Duration::from_millis(5);
 /// Keys that are pressed during work this short are deliberate typing ahead, and are kept.
 const TYPING_AHEAD_MAX: Duration = Duration::from_millis(300);
 
 /// The terminal to draw on. It is never dropped, because ratatui shows the cursor on drop and
 /// panics if the terminal has been closed.
-pub(super) type Screen = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
+type Screen = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
+
+/// What the event loop has been waiting for.
+pub(super) enum Arrival {
+    Input,
+    Signal(Caught),
+}
 
 pub(super) struct Console {
-    pub screen: Screen,
+    screen: Screen,
     input: Input,
+    signals: SignalQueue,
     pub backlog: Backlog,
-    /// The row that the progress line has overwritten since the last frame, or an empty rectangle.
-    progress_row: Rect,
+    /// Set when a signal or a hang-up has told the program to end. Nothing is drawn from then on.
+    pub exit_code: Option<u8>,
+    captures_mouse: bool,
+    /// The last frame that was drawn from the state.
+    last_frame: Buffer,
+    shows_progress: bool,
+    /// Whether the terminal may no longer show what ratatui has sent. ratatui notices only a size
+    /// that differs from that of its last frame, and misses a window that shrank and grew back.
+    needs_repaint: bool,
 }
 
 impl Console {
-    pub fn open(keymap: &Keymap) -> io::Result<Console> {
+    /// Sets up the terminal. The caller must restore it.
+    pub fn open(state: &State, signals: SignalQueue) -> io::Result<Console> {
+        let captures_mouse = state.captures_mouse();
+        set_up_terminal(captures_mouse)?;
         Ok(Console {
             screen: Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?),
-            input: Input::open(keymap)?,
+            input: Input::open(&state.keymap)?,
+            signals,
             backlog: Backlog::default(),
-            progress_row: Rect::ZERO,
+            exit_code: None,
+            captures_mouse,
+            last_frame: Buffer::default(),
+            shows_progress: false,
+            needs_repaint: false,
         })
     }
 
-    /// Waits until the backlog has an event. Returns `false` if the terminal has closed.
-    pub async fn wait_for_input(&mut self) -> bool {
-        if !self.backlog.events.is_empty() {
-            return true;
+    /// Waits for a signal, or until the backlog has input. Returns `None` if the terminal has closed.
+    pub async fn next(&mut self) -> Option<Arrival> {
+        let has_input = !self.backlog.events.is_empty() || !self.backlog.items.is_empty();
+        tokio::select! {
+            biased;
+            caught = self.signals.recv() => caught.map(Arrival::Signal),
+            () = std::future::ready(()), if has_input => Some(Arrival::Input),
+            count = self.input.next_timed(&mut self.backlog.events) => {
+                (count > 0).then_some(Arrival::Input)
+            }
         }
-        let received = self.input.next_timed(&mut self.backlog.events).await;
-        received > 0
     }
 
     /// Turns the backlog's events into keys and pasted text.
-    pub async fn split_input(&mut self) {
-        let items = paste_detection::detect_pastes(&mut self.input, &mut self.backlog.events).await;
-        self.backlog.items.extend(items);
+    pub async fn split_input(&mut self, keymap: &Keymap) {
+        for item in paste_detection::detect_pastes(&mut self.input, &mut self.backlog.events).await
+        {
+            if let InputItem::Event(event) = &item {
+                self.needs_repaint |= calls_for_repaint(event);
+                // Ctrl-l has done its job, unless the user's keymap gives it another.
+                let is_unbound = matches!(event, Event::Key(key) if !keymap.is_bound(*key));
+                if is_control(event, 'l') && is_unbound {
+                    continue;
+                }
+            }
+            self.backlog.items.push_back(item);
+        }
+    }
+
+    /// Queues the input that has arrived, without waiting for any.
+    fn read_input(&mut self) {
+        let first_new = self.backlog.events.len();
+        self.input.take_ready(&mut self.backlog.events);
+        for (_, event) in &self.backlog.events[first_new..] {
+            self.needs_repaint |= calls_for_repaint(&Event::from(event));
+        }
+    }
+
+    pub fn capture_mouse(&mut self, capture: bool) -> io::Result<()> {
+        if self.captures_mouse == capture {
+            return Ok(());
+        }
+        self.captures_mouse = capture;
+        set_mouse_capture(&mut io::stdout(), capture)
+    }
+
+    pub fn handle_signal(&mut self, caught: Caught) -> io::Result<()> {
+        match caught {
+            Caught::End(signal) => self.exit_code = Some(EXIT_SIGNAL_BASE + signal),
+            Caught::Stop if signals::can_be_continued() => self.suspend()?,
+            Caught::Stop => {}
+            // Another program has used the terminal meanwhile.
+            Caught::Continue => {
+                set_up_terminal(self.captures_mouse)?;
+                self.needs_repaint = true;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores the terminal, and stops the process until the shell resumes or kills it.
+    pub fn suspend(&mut self) -> io::Result<()> {
+        restore();
+        // A process that is stopped in the middle of a write would keep other instances locked out.
+        let writes = finish_writes();
+        signals::send_stop()?;
+        drop(writes);
+        loop {
+            match self.signals.try_recv() {
+                Ok(Caught::Stop) | Err(TryRecvError::Empty) => thread::sleep(RESUME_POLL),
+                Ok(caught) => return self.handle_signal(caught),
+                Err(TryRecvError::Disconnected) => return Ok(()),
+            }
+        }
     }
 
     /// Runs `work`, such as the handling of one key, on the worker thread. If it takes longer than
-    /// a frame, shows the progress line and lets Esc or Ctrl-c cancel it.
+    /// a frame, shows the progress line. Esc cancels the work if it is stoppable.
     ///
     /// Returns whether the console needs a redraw, because it has shown the progress line or loaded
     /// the home screen's entries. The caller tracks what `work` itself has changed.
     pub fn run_cancelable(&mut self, state: &mut State, work: &mut Work<'_>) -> bool {
         let began = Instant::now();
-        let first_new_event = self.backlog.events.len();
+        let escapes_before = self.backlog.count_escapes();
         // The work may open the home screen or the palette. Load their entries on the worker thread
         // too, so that the progress line covers that time.
         let mut has_loaded_entries = false;
@@ -82,9 +178,9 @@ impl Console {
         };
         // The last argument runs on this thread, once per frame, until the work ends.
         let was_canceled = worker::run(state, &mut work_and_load, &mut |wait| {
-            self.input.take_ready(&mut self.backlog.events);
-            if self.backlog.has_cancel_key_from(first_new_event) {
-                wait.stop();
+            self.respond_during(wait);
+            if self.backlog.count_escapes() > escapes_before {
+                wait.try_to_stop();
             }
             self.show_progress(wait);
         });
@@ -101,58 +197,105 @@ impl Console {
             self.discard_typed_ahead(EscapeKeys::KeepFirst);
         }
 
-        let has_shown_progress = !self.progress_row.is_empty();
-        has_loaded_entries || has_shown_progress
+        has_loaded_entries || self.is_outdated()
+    }
+
+    /// Returns whether the terminal may show something other than the last frame.
+    pub const fn is_outdated(&self) -> bool {
+        self.shows_progress || self.needs_repaint
+    }
+
+    /// Queues new input, and acts on the keys and signals that must not wait for the work to end.
+    fn respond_during(&mut self, wait: &mut Wait) {
+        self.read_input();
+        let began = Instant::now();
+        // Only a closed terminal makes this fail.
+        if self.handle_job_control().is_err() {
+            self.exit_code.get_or_insert(HANGUP_EXIT_CODE);
+        }
+        wait.skip(began.elapsed());
+
+        let exit_code = self.exit_code.or(self.backlog.has_interrupt().then_some(0));
+        if let Some(code) = exit_code
+            && wait.elapsed() > FINISHING_MAX
+        {
+            exit_now(code);
+        }
+    }
+
+    /// Handles the queued signals and Ctrl-z. Without job control, Ctrl-z stays queued, so that the
+    /// event loop can say why it does nothing.
+    fn handle_job_control(&mut self) -> io::Result<()> {
+        while let Ok(caught) = self.signals.try_recv() {
+            self.handle_signal(caught)?;
+        }
+        let can_suspend = self.exit_code.is_none() && signals::can_be_continued();
+        if can_suspend && self.backlog.take_suspend_key() {
+            self.suspend()?;
+        }
+        Ok(())
     }
 
     /// Discards the keys pressed so far, including those that have not been read yet.
     fn discard_typed_ahead(&mut self, escape_keys: EscapeKeys) {
-        self.input.take_ready(&mut self.backlog.events);
+        self.read_input();
         self.backlog.discard_typed_ahead(escape_keys);
     }
 
     /// Advances playback and analyses by `elapsed` wall-clock time. Those show their own progress,
-    /// so a slow tick shows the progress line only if a key press is waiting to be handled.
+    /// so a slow tick shows the progress line only if a key press or a repaint is waiting.
     pub fn tick(&mut self, state: &mut State, elapsed: Duration) {
         worker::tick(state, elapsed, &mut |wait| {
-            self.input.take_ready(&mut self.backlog.events);
-            if self.backlog.has_key() {
+            self.respond_during(wait);
+            if self.backlog.has_key() || self.is_outdated() {
                 self.show_progress(wait);
             }
         });
     }
 
-    /// Writes the progress line straight to the terminal, bypassing ratatui's frame buffers.
     fn show_progress(&mut self, wait: &Wait) {
-        // The work cannot be abandoned here, so a closed terminal is left to the next frame.
-        let Ok(size) = self.screen.size() else { return };
-        let line = wait.line(size.into());
-        self.progress_row = line.area;
-        let cells = line.area.positions().map(|at| (at.x, at.y, &line[at]));
-        let backend = self.screen.backend_mut();
-        if backend.draw(cells).is_ok() {
-            let _ = backend.flush();
+        // A closed terminal is left to the input thread, which ends the program.
+        if self.exit_code.is_some() || self.clear_for_repaint().is_err() {
+            return;
         }
+        self.shows_progress = true;
+        let _ = self.screen.draw(|frame| wait.draw(&self.last_frame, frame.buffer_mut()));
     }
 
     pub fn draw(&mut self, state: &mut State) -> io::Result<()> {
+        if self.exit_code.is_some() {
+            return Ok(());
+        }
         tui_logger::move_events();
-        let progress_row = std::mem::take(&mut self.progress_row);
-        self.screen.draw(|frame| {
+        self.clear_for_repaint()?;
+        self.shows_progress = false;
+        let drawn = self.screen.draw(|frame| {
             let area = frame.area();
             state.drawn = draw::draw(state, area, frame.buffer_mut());
             state.size = (area.width, area.height);
             if let Some(cursor) = state.drawn.cursor {
                 frame.set_cursor_position(cursor);
             }
-            // ratatui sends only the cells that differ from its previous frame. It does not know
-            // that the progress line has overwritten these, so force it to send them.
-            for at in progress_row.intersection(area).positions() {
-                frame.buffer_mut()[at].set_diff_option(CellDiffOption::AlwaysUpdate);
-            }
         })?;
+        self.last_frame.area = drawn.buffer.area;
+        self.last_frame.content.clone_from(&drawn.buffer.content);
         Ok(())
     }
+
+    /// If a repaint is due, clears the screen, and makes ratatui send all of the next frame.
+    fn clear_for_repaint(&mut self) -> io::Result<()> {
+        if !std::mem::take(&mut self.needs_repaint) {
+            return Ok(());
+        }
+        // `Terminal::clear` would also do this, but it queries the cursor position and blocks until
+        // the terminal replies.
+        let size = self.screen.size()?;
+        self.screen.resize(size.into())
+    }
+}
+
+fn calls_for_repaint(event: &Event) -> bool {
+    matches!(event, Event::Resize(..)) || is_control(event, 'l')
 }
 
 /// Loads the list of lessons, scenarios and saved runs if it is missing, and the home screen or the

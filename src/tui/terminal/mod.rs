@@ -5,6 +5,7 @@
 
 mod backlog;
 mod console;
+mod signal_thread;
 #[cfg(feature = "terminal")]
 pub mod signals;
 // Public only for the benchmark of keys.
@@ -18,13 +19,14 @@ use std::time::{Duration, Instant};
 use std::{io, panic};
 
 use color_eyre::eyre::Result;
-use console::{Console, Screen, load_home_entries};
+use console::{Arrival, Console, load_home_entries};
 use crossterm::event::EnableBracketedPaste;
 use crossterm::execute;
 use crossterm::terminal::{
     Clear, ClearType, EnterAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
-use signals::{Caught, Signals};
+use signal_thread::SignalQueue;
+use signals::Caught;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::app;
@@ -33,7 +35,7 @@ use super::input::action::Action;
 use super::input::paste_detection::InputItem;
 use super::input::{Code, Event};
 use super::screen_context::startup_options::{Options, Start};
-use crate::tui::app::controllers::{self, navigate_talk};
+use crate::tui::app::controllers::{load_user_lessons, navigate_talk};
 use crate::tui::input::restore_terminal::{
     HANGUP_EXIT_CODE, IS_RAW_MODE, restore, set_mouse_capture,
 };
@@ -84,10 +86,11 @@ pub(crate) fn run_prepared(
         prepare(state);
     };
 
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     restore_terminal_on_panic();
     let guard = TerminalGuard;
-    let outcome = runtime.block_on(event_loop(&mut state, &mut open));
+    // The signal handlers are installed before the terminal is set up, so it is always restored.
+    let outcome =
+        signal_thread::run(async |signals| event_loop(&mut state, &mut open, signals).await)?;
     drop(guard);
 
     match outcome {
@@ -119,6 +122,8 @@ impl Drop for TerminalGuard {
 
 /// Sets up the terminal for the UI, and captures the mouse if `mouse` is set.
 pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
+    // A forced exit holds this lock, so the terminal that it has restored stays that way.
+    let _stdout = io::stdout().lock();
     IS_RAW_MODE.store(true, Ordering::Relaxed);
     // crossterm does nothing if it believes that raw mode is already on, but another program may
     // have changed the mode while this one was stopped. Disable raw mode first to force the change.
@@ -129,15 +134,6 @@ pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
     // fast its keys arrive.
     let _ = execute!(io::stdout(), EnableBracketedPaste);
     set_mouse_capture(&mut io::stdout(), mouse)
-}
-
-/// Sets up the terminal again after another program used it, and forces a full redraw.
-fn reacquire_terminal(screen: &mut Screen, mouse: bool) -> io::Result<()> {
-    set_up_terminal(mouse)?;
-    // Discard the previous frame, so that the next draw repaints every cell. `Terminal::clear`
-    // would also do this, but it queries the cursor position and blocks until the terminal replies.
-    screen.swap_buffers();
-    Ok(())
 }
 
 /// A logger that forwards only faultlab's own log targets to the log pane.
@@ -167,12 +163,12 @@ fn install_logger() {
 
 /// Calls `open` to open the first screen, then runs the event loop until the user quits. Returns
 /// the exit code.
-async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8> {
-    // Install signal handlers before setting up the terminal, so that it is always restored.
-    let mut signals = Signals::listen()?;
-    let mut captures_mouse = state.captures_mouse();
-    set_up_terminal(captures_mouse)?;
-    let mut console = Console::open(&state.keymap)?;
+async fn event_loop(
+    state: &mut State,
+    open: &mut worker::Work<'_>,
+    signals: SignalQueue,
+) -> Result<u8> {
+    let mut console = Console::open(state, signals)?;
     console.run_cancelable(state, open);
     console.draw(state)?;
 
@@ -182,23 +178,18 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
     let mut last_tick: Option<Instant> = None;
     log::info!(target: "program", "ready");
     loop {
+        if let Some(code) = console.exit_code {
+            return Ok(code);
+        }
         let mut needs_redraw = false;
         tokio::select! {
             biased;
-            caught = signals.next() => match caught {
-                Caught::End(signal) => return Ok(EXIT_SIGNAL_BASE + signal),
-                Caught::Stop => state.suspend = true,
-                Caught::Continue => {
-                    reacquire_terminal(&mut console.screen, captures_mouse)?;
-                    needs_redraw = true;
-                }
+            arrival = console.next() => match arrival {
+                None => return Ok(HANGUP_EXIT_CODE),
+                Some(Arrival::Signal(Caught::Stop)) => state.suspend = true,
+                Some(Arrival::Signal(caught)) => console.handle_signal(caught)?,
+                Some(Arrival::Input) => needs_redraw = handle_input(state, &mut console).await,
             },
-            is_open = console.wait_for_input() => {
-                if !is_open {
-                    return Ok(HANGUP_EXIT_CODE);
-                }
-                needs_redraw = handle_input(state, &mut console).await;
-            }
             _ = frames.tick(), if state.is_busy() => {
                 let now = Instant::now();
                 console.tick(state, last_tick.map_or(FRAME_DURATION, |then| now - then));
@@ -209,31 +200,29 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
                 needs_redraw = run_on_worker(state, &mut console, navigate_talk::run_notes_command);
             }
             _ = lesson_polls.tick(), if has_user_lessons(state) => {
-                needs_redraw = controllers::load_user_lessons::read(state);
+                needs_redraw = run_on_worker(state, &mut console, load_user_lessons::read);
             }
         }
 
+        if let Some(code) = console.exit_code {
+            return Ok(code);
+        }
         if app::ends(state) {
             return Ok(0);
         }
-        if captures_mouse != state.captures_mouse() {
-            captures_mouse = state.captures_mouse();
-            set_mouse_capture(&mut io::stdout(), captures_mouse)?;
-        }
+        console.capture_mouse(state.captures_mouse())?;
         // Forget the last tick, so that the next one does not count the idle time as elapsed.
         if !state.is_busy() {
             last_tick = None;
         }
         if state.suspend {
             state.suspend = false;
-            if let Some(signal) = suspend(state, &mut console.screen, &mut signals).await? {
-                return Ok(EXIT_SIGNAL_BASE + signal);
-            }
+            suspend(state, &mut console)?;
             needs_redraw = true;
         }
 
         needs_redraw |= load_home_entries(state);
-        if needs_redraw {
+        if needs_redraw || console.is_outdated() {
             console.draw(state)?;
         }
     }
@@ -246,10 +235,14 @@ fn has_user_lessons(state: &State) -> bool {
 
 /// Handles all the input that has arrived. Returns whether a redraw is needed.
 async fn handle_input(state: &mut State, console: &mut Console) -> bool {
-    console.split_input().await;
+    console.split_input(&state.keymap).await;
     let mut needs_redraw = false;
     while let Some(item) = console.backlog.pop() {
         needs_redraw |= run_on_worker(state, console, |state| apply(state, &item));
+        // The remaining keys may be slow, and must not delay an exit or a suspension.
+        if state.suspend || console.exit_code.is_some() {
+            break;
+        }
     }
     needs_redraw
 }
@@ -272,31 +265,13 @@ fn skipping_interval(period: Duration) -> Interval {
     ticks
 }
 
-/// Restores the terminal and stops the process until the shell resumes it. Returns the signal
-/// number if the process is told to terminate instead.
-async fn suspend(
-    state: &mut State,
-    screen: &mut Screen,
-    signals: &mut Signals,
-) -> io::Result<Option<u8>> {
+/// Suspends the program, or says why that is not possible.
+fn suspend(state: &mut State, console: &mut Console) -> io::Result<()> {
     if !signals::can_be_continued() {
         state.say("cannot suspend: there is no shell with job control to resume the lab");
-        return Ok(None);
+        return Ok(());
     }
-    restore();
-    signals.stop_the_group().await?;
-    // If the process was killed while stopped, exit without setting up the terminal again. A shell
-    // resumes a killed job with `SIGCONT` so that it can exit, but does not give it the terminal.
-    // The always-ready second branch makes this a check for a pending signal, without waiting.
-    tokio::select! {
-        biased;
-        caught = signals.next() => if let Caught::End(signal) = caught {
-            return Ok(Some(signal));
-        },
-        () = std::future::ready(()) => {}
-    }
-    reacquire_terminal(screen, state.captures_mouse())?;
-    Ok(None)
+    console.suspend()
 }
 
 /// Gives an item of input to the application. Returns whether a redraw is needed.

@@ -32,6 +32,11 @@ mod unix {
         getpgrp() != session && getsid(Some(getppid())) == Ok(session)
     }
 
+    /// Sends `SIGSTOP` to the process group. A `SIGCONT` follows when it is continued.
+    pub(crate) fn send_stop() -> io::Result<()> {
+        Ok(kill(Pid::from_raw(0), Number::SIGSTOP)?)
+    }
+
     /// The installed signal listeners.
     #[derive(Debug)]
     pub struct Signals {
@@ -82,13 +87,15 @@ mod unix {
         /// # Errors
         /// Fails if the signal cannot be sent.
         pub async fn stop_the_group(&mut self) -> io::Result<()> {
-            kill(Pid::from_raw(0), Number::SIGSTOP)?;
+            send_stop()?;
             self.resume.recv().await;
             Ok(())
         }
     }
 }
 
+#[cfg(unix)]
+pub(super) use unix::send_stop;
 #[cfg(unix)]
 pub use unix::{Signals, can_be_continued};
 
@@ -99,6 +106,11 @@ mod other {
     /// Returns `false`: this platform has no job control.
     pub fn can_be_continued() -> bool {
         false
+    }
+
+    /// Fails: this platform has no job control.
+    pub(crate) fn send_stop() -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     /// A stub for platforms without Unix signals.
@@ -129,5 +141,7 @@ mod other {
     }
 }
 
+#[cfg(not(unix))]
+pub(super) use other::send_stop;
 #[cfg(not(unix))]
 pub use other::{Signals, can_be_continued};

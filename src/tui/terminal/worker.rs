@@ -3,8 +3,8 @@
 //! Most keys are handled before the first frame is due. Opening a lesson or answering it can
 //! simulate for seconds, and parsing a file cannot be split into steps at all.
 //!
-//! The two threads share a `Meter`. A lesson's simulations write their progress to it, and check it
-//! for a request to stop.
+//! The two threads share a `Meter`. A lesson's simulations write their progress to it. Work that
+//! can be undone checks it for a request to stop, and Esc is offered only during such work.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -41,12 +41,14 @@ pub struct Wait {
     /// The highest progress so far, from 0 to 1. The meter starts again with each simulation of a
     /// lesson step, but the bar must not move backwards.
     progress: Option<f64>,
+    /// Whether the work is that of a key, as opposed to a tick, which Esc never stops.
+    is_cancelable: bool,
     is_stopping: bool,
 }
 
 impl Wait {
     /// Resets the state's meter, and starts to track it.
-    fn begin(state: &mut State) -> Wait {
+    fn begin(state: &mut State, is_cancelable: bool) -> Wait {
         let meter = state.app_mut().meter.get_or_insert_default().clone();
         meter.reset();
         Wait {
@@ -54,6 +56,7 @@ impl Wait {
             theme: state.theme.clone(),
             began: Instant::now(),
             progress: None,
+            is_cancelable,
             is_stopping: false,
         }
     }
@@ -64,9 +67,35 @@ impl Wait {
         }
     }
 
-    pub(super) fn stop(&mut self) {
-        self.is_stopping = true;
-        self.meter.ask_to_stop();
+    /// Stops the work, if that is possible now.
+    pub(super) fn try_to_stop(&mut self) {
+        self.is_stopping = self.meter.try_to_stop();
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    /// Leaves time that the process spent suspended out of the time shown.
+    pub(super) fn skip(&mut self, suspended: Duration) {
+        self.began += suspended;
+    }
+
+    /// Draws the progress line over `last_frame`. The state is not available for a new layout, so a
+    /// frame that no longer fits the window is left out rather than cut.
+    pub(super) fn draw(&self, last_frame: &Buffer, buf: &mut Buffer) {
+        let screen = buf.area;
+        if last_frame.area != screen {
+            clear_area(&self.theme, screen, buf);
+            self.theme.finish(screen, buf);
+        }
+        if last_frame.area.width <= screen.width && last_frame.area.height <= screen.height {
+            let height = last_frame.area.height.saturating_sub(1);
+            let above_key_hints = Rect { height, ..last_frame.area };
+            copy_cells(last_frame, above_key_hints, buf);
+        }
+        let line = self.line(screen);
+        copy_cells(&line, line.area, buf);
     }
 
     /// Returns the progress line. It covers the key hints in the screen's last row, because those
@@ -88,8 +117,8 @@ impl Wait {
             row.add(StyleRole::Border, "·".repeat(BAR_WIDTH - filled));
             row.add(StyleRole::Text, " ");
         }
-        row.add(StyleRole::Text, format!("{:.1} s", self.began.elapsed().as_secs_f64()));
-        if !self.is_stopping {
+        row.add(StyleRole::Text, format!("{:.1} s", self.elapsed().as_secs_f64()));
+        if self.is_cancelable && self.meter.is_stoppable() && !self.is_stopping {
             row.add(StyleRole::Title, "   Esc");
             row.add(StyleRole::Muted, " stops");
         }
@@ -100,10 +129,25 @@ impl Wait {
     }
 }
 
+fn copy_cells(from: &Buffer, area: Rect, to: &mut Buffer) {
+    for at in area.positions() {
+        to[at].clone_from(&from[at]);
+    }
+}
+
 /// Runs `work` on another thread, and calls `meanwhile` on this one once per frame until it ends.
 /// Returns whether the work was stopped, in which case it has left the state as it was.
 pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mut Wait)) -> bool {
-    let mut wait = Wait::begin(state);
+    let is_cancelable = true;
+    wait_for(Wait::begin(state, is_cancelable), state, work, meanwhile)
+}
+
+fn wait_for(
+    mut wait: Wait,
+    state: &mut State,
+    work: &mut Work<'_>,
+    meanwhile: &mut dyn FnMut(&mut Wait),
+) -> bool {
     let has_spawned = thread::scope(|scope| {
         // The sender sends nothing. It is dropped when the work ends, even in a panic.
         let (sender, receiver) = mpsc::channel::<()>();
@@ -130,19 +174,66 @@ pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mu
 /// Advances the state by `elapsed` wall-clock time, within one frame's compute budget. If a step on
 /// the worker thread overruns, calls `meanwhile` once per frame until it ends.
 pub fn tick(state: &mut State, elapsed: Duration, meanwhile: &mut dyn FnMut(&mut Wait)) {
-    let is_analysing = state.only_asks();
-    let budget = if is_analysing { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
-    let deadline = Instant::now() + budget;
+    let budget = if state.only_asks() { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
     let mut work = |state: &mut State| {
+        let deadline = Instant::now() + budget;
         app::tick(state, elapsed.as_micros() as u64, &mut || Instant::now() >= deadline);
     };
 
-    // The deadline is checked only between steps, and one step of an analysis or of an incident's
-    // playback can be long. Plain playback is not worth a thread.
-    let is_incident = state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some());
-    if is_analysing || is_incident {
-        run(state, &mut work, meanwhile);
-    } else {
-        work(state);
+    // The deadline is checked only between steps, and one step can be long, even in the plain
+    // playback of a large cluster.
+    let is_cancelable = false;
+    wait_for(Wait::begin(state, is_cancelable), state, &mut work, meanwhile);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+
+    use super::*;
+    use crate::tui::{Options, Start};
+
+    /// Presses Esc while work is blocked after `prepare`. Returns the progress line before and after
+    /// the key, and whether the work counts as stopped.
+    fn press_esc_after(prepare: fn(&Meter)) -> (Vec<String>, bool) {
+        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let meter = state.app_mut().meter.get_or_insert_default().clone();
+        let barrier = Barrier::new(2);
+        let mut work = |_: &mut State| {
+            prepare(&meter);
+            barrier.wait();
+            barrier.wait();
+            let _ = meter.commit();
+        };
+        let text = |wait: &Wait| -> String {
+            let line = wait.line(Rect::new(0, 0, 80, 24));
+            line.content.iter().map(ratatui::buffer::Cell::symbol).collect()
+        };
+        let mut lines = Vec::new();
+        let has_stopped = run(&mut state, &mut work, &mut |wait| {
+            if lines.is_empty() {
+                barrier.wait();
+                lines.push(text(wait));
+                wait.try_to_stop();
+                lines.push(text(wait));
+                barrier.wait();
+            }
+        });
+        (lines, has_stopped)
+    }
+
+    #[test]
+    fn esc_is_offered_only_while_it_stops_the_work() {
+        let (lines, has_stopped) = press_esc_after(|meter| _ = meter.must_stop());
+        assert!(lines[0].contains("Esc stops") && lines[1].contains("Stopping"), "{lines:?}");
+        assert!(has_stopped);
+
+        let never_polls = |_: &Meter| {};
+        let has_committed = |meter: &Meter| assert!(!meter.must_stop() && meter.commit());
+        for prepare in [never_polls as fn(&Meter), has_committed] {
+            let (lines, has_stopped) = press_esc_after(prepare);
+            assert!(lines.iter().all(|line| line.contains("Working") && !line.contains("Esc")));
+            assert!(!has_stopped);
+        }
     }
 }

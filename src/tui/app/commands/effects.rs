@@ -80,12 +80,16 @@ pub(super) fn single_step_back(lab: &mut Lab) -> Option<String> {
     lab.step_back(skips_routine)
 }
 
-pub(super) fn go_to_next_milestone(lab: &mut Lab) -> Option<String> {
-    let is_found = lab.next_milestone();
-    if is_found {
-        return None;
-    }
-    Some("No milestone yet. Press the key again to search further.".to_owned())
+pub(super) fn go_to_next_milestone(state: &mut State) {
+    let meter = state.app().meter();
+    change_run(state, &|lab| {
+        let message = match lab.next_milestone_unless_stopped(&meter) {
+            Some(true) => return None,
+            Some(false) => "No milestone yet. Press the key again to search further.",
+            None => "Stopped searching for the next milestone.",
+        };
+        Some(message.to_owned())
+    });
 }
 
 pub(super) fn use_automatic_speed(lab: &mut Lab) {

@@ -246,7 +246,7 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Time)
         .help(TIME, "milestone")
         .requires(&[may_skip_ahead])
-        .tries_on_run(effects::go_to_next_milestone),
+        .does(effects::go_to_next_milestone),
 
     define_action(Action::Slower, "slower", "slower", &["-"],
         "Lowers the speed, down to 1/100 of real time.")

@@ -79,7 +79,7 @@ fn resume_course_lesson(
 ) {
     let progress = state.progress(name);
     let player = Player::resume_with(lesson, progress, state.app().meter());
-    if player.meter.has_stopped() {
+    if !player.meter.commit() {
         return state.say(STOPPED);
     }
     let setback = Setback::of_player(&player);
@@ -120,12 +120,11 @@ fn resume_tutor(
 ) -> Option<(Tutor, Session)> {
     let meter = state.app().meter();
     let mut resuming = Background::start(move || Tutor::resume(lesson.clone(), progress.clone()));
-    while !meter.must_stop() {
-        if let Some(resumed) = resuming.poll() {
-            return Some(resumed);
-        }
+    let mut resumed = None;
+    while resumed.is_none() && !meter.must_stop() {
+        resumed = resuming.poll();
     }
-    None
+    if meter.commit() { resumed } else { None }
 }
 
 /// Tells the learner why the lesson does not resume exactly where they left it.
@@ -398,7 +397,8 @@ fn reload_course_lesson(state: &mut State) {
     let Some(screen) = state.app_mut().top_as_mut::<LessonScreen>() else { return };
     screen.file_error = file_error;
     if let Some(lesson) = revised_lesson {
-        screen.revise(lesson);
+        let requests = screen.revise(lesson);
+        state.handle_requests(requests);
     }
 }
 

@@ -82,6 +82,19 @@ fn a_lesson_or_a_task_does_not_open_if_that_is_stopped() {
 }
 
 #[test]
+fn a_stopped_search_for_a_milestone_leaves_the_run_in_place() {
+    let start = builtin_content::named("majority-crash").expect("it comes with the program");
+    let (mut state, meter) = open(start, Options::default());
+    let before = screen(&mut state);
+    assert!(press_and_stop(&mut state, &meter, Code::Char(']')));
+    assert_eq!(screen(&mut state), before);
+
+    app::input(&mut state, Code::Char(']'));
+    assert_ne!(screen(&mut state), before);
+    assert!(!meter.is_stoppable(), "the result is final");
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_stopped_key_leaves_a_talk_on_its_slide() {
     let start = || builtin_content::open_talk("blocking").expect("it comes with the program");
