@@ -53,12 +53,13 @@ pub(crate) fn before_exit(report: fn()) {
     let _ = BEFORE_EXIT.set(report);
 }
 
-/// Restores the terminal, waits for the writes in progress, and exits with `code`.
+/// Waits for the writes in progress, restores the terminal, and exits with `code`.
 pub(crate) fn exit_now(code: u8) -> ! {
+    // Wait first. A restored screen invites a shell command, which the input thread would swallow.
+    let _writes = finish_writes();
     // Lock stdout so that no frame is drawn after the terminal is restored.
     let _stdout = io::stdout().lock();
     restore();
-    let _writes = finish_writes();
     if let Some(report) = BEFORE_EXIT.get() {
         report();
     }

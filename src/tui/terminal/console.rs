@@ -147,9 +147,9 @@ impl Console {
 
     /// Restores the terminal, and stops the process until the shell resumes or kills it.
     pub fn suspend(&mut self) -> io::Result<()> {
-        restore();
         // A process that is stopped in the middle of a write would keep other instances locked out.
         let writes = finish_writes();
+        restore();
         signals::send_stop()?;
         drop(writes);
         loop {

@@ -1,6 +1,7 @@
 //! What a terminal shows while an answer takes seconds to simulate.
 
 use std::process::Command;
+use std::time::Duration;
 
 use faultlab::lessons::START;
 
@@ -95,6 +96,11 @@ fn signal(folder: &Scratch, name: &str) {
     assert!(sent.expect("`kill` is there").success());
 }
 
+#[track_caller]
+fn wait_for_prompt(pty: &Pty) {
+    pty.wait("the shell's prompt", |screen| screen.contents().trim_end().ends_with("PROMPT>"));
+}
+
 /// Returns the words above the progress line.
 fn page(screen: &str) -> Vec<String> {
     let rows = screen.lines().take_while(|row| !row.contains("Working"));
@@ -167,7 +173,7 @@ fn a_signal_or_ctrl_c_ends_a_wait_and_keeps_the_saved_progress() {
             signal(&folder, name)
         }
 
-        pty.wait("the shell", |screen| !screen.alternate_screen());
+        wait_for_prompt(&pty);
         pty.send("echo \"status $?.\"\n");
         pty.wait_text(&format!("status {code}."));
         pty.assert_screen_restored();
@@ -237,8 +243,10 @@ fn a_save_cannot_be_stopped_and_is_finished_before_a_signal_ends_the_program() {
     });
 
     signal(&folder, "TERM");
-    pty.wait("the shell", |screen| !screen.alternate_screen());
+    // Give a program that does not wait for its save the time to exit.
+    std::thread::sleep(Duration::from_secs(1));
     drop(lock);
+    wait_for_prompt(&pty);
     pty.send("echo \"status $?.\"\n");
     pty.wait_text("status 143.");
     assert_ne!(progress(), unanswered);
