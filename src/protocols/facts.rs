@@ -20,7 +20,8 @@ use super::{
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
 use crate::sim::names::ReadContents;
 use crate::sim::{
-    Address, ClientTimer, EventKind, MessageKind, MessageSummary, ProtocolEvent, Record, Role,
+    Address, CallId, ClientTimer, EventKind, MessageKind, MessageSummary, ProtocolEvent, Record,
+    Role,
 };
 
 /// What a protocol calls its two regular activities.
@@ -80,6 +81,8 @@ pub(crate) struct Facts {
     pub storage: fn(&Moment<'_>, u16) -> Option<Storage>,
     /// Returns the round that a node is in, with its name, if `NodeStatus::epoch` is something else.
     pub epoch: fn(&Moment<'_>, u16) -> Option<(&'static str, u64)>,
+    /// Returns whether a node has applied a transaction's outcome, but not yet synced it to disk.
+    pub is_saving_outcome: fn(&Moment<'_>, u16, CallId) -> bool,
     /// The message fields that determine how the receiver reacts, such as `term`. The UI shows them
     /// on the message's arrow.
     pub(super) deciding_fields: &'static [&'static str],
@@ -147,6 +150,7 @@ impl Facts {
         contents: |_| None,
         storage: |_, _| None,
         epoch: |_, _| None,
+        is_saving_outcome: |_, _, _| false,
         deciding_fields: &[],
         rules: &[],
         timer_names: &[],

@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 #[doc(hidden)]
 pub use crate::compat::types::protocols_common_deferred_events::*;
-use crate::sim::{Outbox, Protocol, ProtocolEvent, WriteId};
+use crate::sim::{CallId, Outbox, Protocol, ProtocolEvent, WriteId};
 
 /// A queue of trace events, such as "this node voted", that are emitted only once the corresponding
 /// disk write is durable. A crash discards the queued events.
@@ -34,6 +34,12 @@ impl DeferredEvents {
     /// Returns whether `event` is still held back.
     pub(crate) fn contains(&self, event: &ProtocolEvent) -> bool {
         self.waiting.iter().any(|(_, deferred)| deferred == event)
+    }
+
+    /// Returns whether the commit or abort of `transaction` is still held back.
+    pub(crate) fn contains_outcome(&self, transaction: CallId) -> bool {
+        let ended = |commit| ProtocolEvent::TransactionEnded { transaction, commit };
+        self.contains(&ended(true)) || self.contains(&ended(false))
     }
 
     /// Emits the commits and aborts that were waiting for a write up to `write_id`. Called after a

@@ -8,12 +8,13 @@
 use std::any::Any;
 
 use super::message::{Condition, Message};
+use crate::protocols::common::diagram::Moment;
 use crate::protocols::common::topic::Topic;
 use crate::protocols::common::transaction_participant;
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
-use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
+use crate::sim::{Address, CallId, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Coordinator, Role::Participant],
@@ -22,6 +23,7 @@ pub(crate) static FACTS: Facts = Facts {
     reads_clock: false,
     notices,
     runs_transactions: true,
+    is_saving_outcome,
     timers: &[
         ("vote timeout", TimerPurpose::Votes),
         ("decision timeout", TimerPurpose::Silence),
@@ -98,4 +100,9 @@ fn contents(message: &dyn Any) -> Option<Contents<'_>> {
         }
         _ => None,
     }
+}
+
+fn is_saving_outcome(moment: &Moment<'_>, node: u16, transaction: CallId) -> bool {
+    let Some(states) = moment.states::<super::ThreePhaseCommit>() else { return false };
+    states.state(node).unsaid.contains_outcome(transaction)
 }

@@ -13,7 +13,7 @@ use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
-use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
+use crate::sim::{Address, CallId, EventKind, MessageSummary, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Coordinator, Role::Participant],
@@ -22,6 +22,7 @@ pub(crate) static FACTS: Facts = Facts {
     reads_clock: false,
     notices,
     runs_transactions: true,
+    is_saving_outcome,
     storage,
     timers: &[
         ("vote timeout", TimerPurpose::Votes),
@@ -92,4 +93,9 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     let Message::Prepare(_, write) = message.downcast_ref()? else { return None };
     Some(Contents::about([Item::value(write.value)]))
+}
+
+fn is_saving_outcome(moment: &Moment<'_>, node: u16, transaction: CallId) -> bool {
+    let Some(states) = moment.states::<super::TwoPhaseCommit>() else { return false };
+    states.state(node).unsaid.contains_outcome(transaction)
 }

@@ -23,7 +23,7 @@ pub(crate) use crate::protocols::common::diagram::{
     SlotStatus, Storage, Table, Tone,
 };
 use crate::protocols::common::topic::Followed;
-use crate::sim::{Address, EventId, NodeSnapshot, WorldSnapshot};
+use crate::sim::{Address, CallId, EventId, NodeSnapshot, WorldSnapshot};
 
 /// Number of log entries in the default diagram.
 const ENTRIES: u64 = 12;
@@ -108,6 +108,12 @@ impl Session {
             return None;
         }
         self.with_moment(scene, None, None, |moment| (self.facts().epoch)(moment, node.node()?))
+    }
+
+    /// Returns whether a node has applied a transaction's outcome, but not yet synced it to disk.
+    pub(crate) fn is_saving_outcome(&self, node: u16, transaction: CallId) -> bool {
+        let is_saving = self.facts().is_saving_outcome;
+        self.with_moment(&self.scene(), None, None, |moment| is_saving(moment, node, transaction))
     }
 
     /// Calls `read` with the view of the run from which a protocol makes its diagrams.

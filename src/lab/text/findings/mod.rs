@@ -22,6 +22,7 @@ use super::durations::instant;
 use super::values::ValueNames;
 use crate::lab::Session;
 use crate::mechanisms;
+use crate::oracles::errors::atomic_commit::in_doubt;
 use crate::oracles::errors::{generals_ic2, lagging_replica};
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::progress::consensus_progress;
@@ -75,6 +76,28 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
     }
     let raised_in = evidence.records.iter().find(|record| record.id == finding.event);
     fill_evidence(wording.headline, evidence, raised_in.and_then(|record| record.who))
+}
+
+/// Describes a participant that is reported as in doubt, but only waits for its disk. Returns
+/// `None` for any other finding.
+///
+/// The trace records an outcome only once it is durable. Until then the oracles count the
+/// participant as in doubt, although it has applied the outcome and released its lock.
+pub(crate) fn unsaved_outcome(session: &Session, finding: &Finding) -> Option<String> {
+    let kinds = [&in_doubt::IN_DOUBT, &in_doubt::AC5, &in_doubt::NON_BLOCKING];
+    if !kinds.iter().any(|kind| kind.property == finding.property) {
+        return None;
+    }
+    let Subject::Node(node) = finding.subject else { return None };
+    let transaction =
+        session.evidence(finding).records.iter().find_map(|record| match record.what {
+            EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, .. }) => {
+                Some(transaction)
+            }
+            _ => None,
+        })?;
+    let is_saving = session.is_saving_outcome(node.node()?, transaction);
+    is_saving.then(|| format!("{node} knows an outcome, but has not saved it"))
 }
 
 /// Two labels for one violation.

@@ -251,3 +251,11 @@ pub(super) fn aborted_write(context: &Context<'_>, default: FailureText) -> Fail
         _ => default,
     }
 }
+
+/// Says that a participant waits for its disk, if it is not waiting for the outcome.
+pub(super) fn unsaved_outcome(context: &Context<'_>, default: FailureText) -> FailureText {
+    match super::unsaved_outcome(context.session, context.evidence.finding) {
+        Some(statement) => FailureText { statement, ..default },
+        None => default,
+    }
+}

@@ -311,19 +311,22 @@ pub(super) static TABLE: &[Wording] = &[
         "{who} is in doubt",
         "Why did {who} wait?",
         "{who} is in doubt{for a while}, and keeps its lock meanwhile",
-    ),
+    )
+    .with_special_statement(special::unsaved_outcome),
     row(
         &in_doubt::AC5,
         "{who} is in doubt",
         "Why {is} {who} blocked?",
         "{who} can neither commit nor abort its transaction{for a while}",
-    ),
+    )
+    .with_special_statement(special::unsaved_outcome),
     row(
         &in_doubt::NON_BLOCKING,
         "{who} is in doubt",
         "Why {is} {who} blocked?",
         "{who} can neither commit nor abort its transaction{for a while}",
-    ),
+    )
+    .with_special_statement(special::unsaved_outcome),
     // Failure detection
     row(
         &false_suspicion::KIND,

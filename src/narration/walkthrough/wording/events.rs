@@ -423,7 +423,8 @@ fn violation(session: &Session, finding: &Finding) -> String {
             return statement;
         }
     }
-    findings::headline(&session.evidence(finding))
+    findings::unsaved_outcome(session, finding)
+        .unwrap_or_else(|| findings::headline(&session.evidence(finding)))
 }
 
 /// Describes an equivocation: "n1 proposes write 5 to n2, but write 6 to n3".

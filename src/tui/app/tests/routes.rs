@@ -253,3 +253,24 @@ fn a_participant_whose_vote_is_not_on_disk_is_not_in_doubt() {
         assert!(has_shown_both_states, "{name}");
     }
 }
+
+#[test]
+fn a_participant_that_cannot_save_an_outcome_is_not_said_to_await_it() {
+    // The disk stalls between n3's first vote and the outcome.
+    let frozen_disk =
+        r#"faults: [(id: "disk", at: "513ms", fault: FrozenDisk(node: n3))], expect:"#;
+    for name in ["two-phase-commit-steady", "three-phase-commit-steady"] {
+        let scenario = builtin::find(name).expect("a scenario").replace("expect:", frozen_disk);
+        let mut tally = Tally::default();
+        let mut run = Run::of_text(name, &scenario, 1, &mut tally);
+
+        // Visit the finding of a long wait, and then that of a blocked transaction.
+        for millis in [1_500, 2_000] {
+            run.advance(millis);
+            let text = Screen::of(&run, (120, 36)).text();
+            assert!(text.contains("n3 knows an outcome, but has not saved it."), "{text}");
+            assert!(!text.contains("n3 is in doubt"), "{text}");
+            assert!(!text.contains("keeps its lock"), "{text}");
+        }
+    }
+}

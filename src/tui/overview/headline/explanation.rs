@@ -15,7 +15,7 @@ use super::{service_graph, topic};
 use crate::english;
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect, State, Symptom, properties};
 use crate::lab::session::fault_log::Failover;
-use crate::lab::text::fault_descriptions;
+use crate::lab::text::{fault_descriptions, findings};
 use crate::oracles::Finding;
 use crate::oracles::errors::gray_failure;
 use crate::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE};
@@ -134,6 +134,11 @@ fn explain_ongoing(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
     if is_outage {
         let outage = service_graph::outage(summary);
         return one_sentence(outage.unwrap_or_else(|| describe_finding(assessment, finding)));
+    }
+
+    if let Some(unsaved) = findings::unsaved_outcome(assessment.session, finding) {
+        let consequence = "On its disk, that transaction is still in doubt.";
+        return [english::sentence(&unsaved), consequence.to_owned()];
     }
 
     // These two oracles check that responses are complete, and not far slower than before the
