@@ -42,10 +42,11 @@ impl HotStuff {
 
         let needed = quorum(self.nodes);
         if state.has_timed_out() {
+            // A replica that has timed out in a later view has left this one too.
             let timeouts = state
                 .timeout_votes()
                 .values()
-                .filter(|vote| vote.value().view == state.view)
+                .filter(|vote| vote.value().view >= state.view)
                 .count();
             lines.push(("timeouts", format!("{timeouts} of {needed} needed")));
         }

@@ -324,6 +324,17 @@ fn timeout_vote_counts_for_earlier_views() {
 }
 
 #[test]
+fn report_counts_timeout_votes_for_later_views() {
+    let mut node = Node::start();
+    node.time_out(&[1], 7);
+    let mut out = node.out();
+    node.h.step(&mut node.state, Event::Timeout(Timer::View), &mut out);
+    assert_eq!((node.state.view, node.state.has_timed_out()), (1, true));
+    let rows = node.h.report(&node.state, 0).rows;
+    assert!(rows.contains(&("timeouts", "2 of 3 needed".to_owned())), "{rows:?}");
+}
+
+#[test]
 fn replica_that_cannot_prove_its_view_times_out_in_it() {
     let mut node = Node::start();
     node.propose(2, &block(None, 1), None, Some(timeout_certificate(1)));

@@ -45,7 +45,8 @@ impl Pbft {
             ("requests", describe_pending(state)),
         ];
         if !state.active {
-            let count = state.view_change_count();
+            // Only the requests for this very view let its primary start it.
+            let count = state.view_changes_for(state.view).count();
             lines.push(("view changes", format!("{count} of {} needed", self.quorum())));
         }
         if state.diverged {

@@ -426,6 +426,17 @@ fn replica_joins_f_plus_one_view_changes_at_the_lowest_view() {
 }
 
 #[test]
+fn report_counts_only_the_view_changes_that_can_start_the_view() {
+    // n3 is the primary of view 2, which n2 has skipped.
+    let mut node = Node::start(3);
+    node.deliver(2, Message::ViewChange(change(2, 5, vec![])));
+    node.deliver(4, Message::ViewChange(change(4, 2, vec![])));
+    assert_eq!((node.state.view, node.state.active), (2, false));
+    let rows = node.pbft.report(&node.state, 0).rows;
+    assert!(rows.contains(&("view changes", "2 of 3 needed".to_owned())), "{rows:?}");
+}
+
+#[test]
 fn bit_flip_invalidates_the_signature() {
     let mut msg = vote(3, Phase::Prepare, 0, 1, 7);
     assert!(Pbft::flip(Flip::Msg(&mut msg), 5));
