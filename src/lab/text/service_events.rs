@@ -77,7 +77,7 @@ pub(crate) fn describe_instance_event(instance: &str, event: InstanceEvent) -> S
             format!("{instance} is demoted with {}", english::count(stranded, "stranded write"))
         }
         InstanceEvent::Published => format!("{instance} publishes its release"),
-        InstanceEvent::Action { index } => format!("{instance} carry out action {}", index + 1),
+        InstanceEvent::Action { index } => format!("{instance} carried out action {}", index + 1),
     }
 }
 
@@ -85,4 +85,15 @@ pub(crate) fn describe_instance_event(instance: &str, event: InstanceEvent) -> S
 /// access to the scenario use this to detect a service graph.
 pub(crate) fn is_service_graph(terms: &crate::sim::Terminology) -> bool {
     *terms == crate::protocols::mesh::ENTRY.words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_action_reads_correctly_after_a_singular_name() {
+        let text = describe_instance_event("oncall", InstanceEvent::Action { index: 0 });
+        assert_eq!(text, "oncall carried out action 1");
+    }
 }
