@@ -67,10 +67,10 @@ struct Divergence {
 }
 
 impl Divergence {
-    /// Returns the number of writes that only one side of the partition has. Returns 0 if the
-    /// minority side has no writes of its own: it is then behind, but has not diverged.
+    /// Returns the number of writes that only one side of the partition has. Returns 0 if
+    /// either side has no writes of its own: it is then behind, but has not diverged.
     fn diverged(self) -> u64 {
-        if self.minority == 0 { 0 } else { self.minority + self.majority }
+        if self.minority == 0 || self.majority == 0 { 0 } else { self.minority + self.majority }
     }
 }
 
@@ -181,5 +181,17 @@ fn track_writes(writes: &mut BTreeMap<u64, WriteStatus>, record: &Record) {
             }
         }
         _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sides_have_diverged_only_if_both_have_writes_of_their_own() {
+        assert_eq!(Divergence { minority: 51, majority: 0 }.diverged(), 0);
+        assert_eq!(Divergence { minority: 0, majority: 51 }.diverged(), 0);
+        assert_eq!(Divergence { minority: 19, majority: 30 }.diverged(), 49);
     }
 }
