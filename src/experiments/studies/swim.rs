@@ -143,6 +143,16 @@ fn published_row(members: u64) -> Row {
     ])
 }
 
+/// Returns the mean period of a detection, over the trials that had one. Under heavy loss, the
+/// group may have declared the member dead before it crashed, and then never probes it.
+fn mean_detection(tallies: &[Tally], period: fn(&Tally) -> Option<u64>) -> Cell {
+    let periods: Vec<u64> = tallies.iter().filter_map(period).collect();
+    if periods.is_empty() {
+        return Cell::Unknown;
+    }
+    Cell::Number(periods.iter().sum::<u64>() as f64 / periods.len() as f64)
+}
+
 impl Group {
     fn row(&self, loss: f64, tallies: &[Tally]) -> Row {
         let sum = |field: fn(&Tally) -> u64| tallies.iter().map(field).sum::<u64>() as f64;
@@ -151,17 +161,16 @@ impl Group {
             mean(|tally| tally.messages.sent) / f64::from(self.members) / self.periods as f64;
         let unanswered =
             sum(|tally| tally.messages.unanswered) / sum(|tally| tally.messages.probes).max(1.0);
-        // A trial without a detection within `PERIODS_MAX` adds 0 to the mean.
-        let first_detection = mean(|tally| tally.first_detection.unwrap_or(0));
-        let full_detection = mean(|tally| tally.full_detection.unwrap_or(0));
+        let first_detection = mean_detection(tallies, |tally| tally.first_detection);
+        let full_detection = mean_detection(tallies, |tally| tally.full_detection);
         // Neither the prober nor its target can be a helper.
         let helpers = u64::from(self.spec.helpers).min(u64::from(self.members) - 2);
         Row(vec![
             ("members", Cell::Whole(u64::from(self.members))),
             ("helpers", Cell::Whole(u64::from(self.spec.helpers))),
             ("trials", Cell::Whole(tallies.len() as u64)),
-            ("first_detection", Cell::Number(first_detection)),
-            ("all_know", Cell::Number(full_detection)),
+            ("first_detection", first_detection),
+            ("all_know", full_detection),
             ("sent", Cell::Number(sent_per_member_and_period)),
             ("unanswered", Cell::Number(unanswered)),
             ("expected_unanswered", Cell::Number(published::unanswered(loss, helpers))),
@@ -248,5 +257,28 @@ impl Group {
 fn run_to(world: &mut World<Swim, Silent>, sink: &mut TraceSink, end: Instant) {
     while world.next_at().is_some_and(|at| at < end) {
         world.advance(sink);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trial_without_a_detection_does_not_lower_the_mean() {
+        let group = Group {
+            members: 3,
+            spec: SwimSpec::default(),
+            loss: Rate::from_share(0.9).expect("a share"),
+            periods: 300,
+        };
+        let tally = |first_detection| Tally {
+            messages: MessageCounts::default(),
+            first_detection,
+            full_detection: None,
+        };
+        let row = group.row(0.9, &[tally(Some(2)), tally(None)]);
+        assert_eq!(row.get("first_detection"), Some(&Cell::Number(2.0)));
+        assert_eq!(row.get("all_know"), Some(&Cell::Unknown));
     }
 }
