@@ -322,6 +322,12 @@ impl Session {
         (targets.record < self.next_record()).then_some(&targets.nodes)
     }
 
+    /// Returns a node in the failure domain that a correlated fault has hit. `targets_of` does not
+    /// always have one, because the targets of a partition are its smaller side.
+    pub(super) fn node_in_hit_domain(&self, fault: FaultId) -> Option<Address> {
+        self.current.history.fault_targets.get(&fault)?.named_node
+    }
+
     /// Returns the id of the first trace record at which the fault made the run differ from the
     /// same run without it. Until the runs differ, the fault is latent.
     pub fn activation_of(&self, fault: FaultId) -> Option<EventId> {

@@ -139,6 +139,9 @@ pub(crate) struct StatusChange {
 pub(crate) struct FirstTargets {
     pub record: EventId,
     pub nodes: Vec<Address>,
+    /// A node of the first group that the fault names. For a partitioned zone, it is in that zone,
+    /// even if `nodes` lists the other side.
+    pub named_node: Option<Address>,
 }
 
 impl Snapshot {
@@ -431,7 +434,13 @@ impl History {
                 if !self.fault_targets.contains_key(&fault)
                     && let Some(target_nodes) = primitive.held()
                 {
-                    let targets = FirstTargets { record: record.id, nodes: target_nodes.to_vec() };
+                    let (first_group, _) = primitive.groups();
+                    let named = first_group.resolved().unwrap_or_default();
+                    let targets = FirstTargets {
+                        record: record.id,
+                        nodes: target_nodes.to_vec(),
+                        named_node: named.iter().copied().find(|address| address.is_node()),
+                    };
                     self.fault_targets.insert(fault, targets);
                 }
             }

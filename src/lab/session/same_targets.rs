@@ -42,7 +42,12 @@ fn pin_to_hit_domain(session: &Session, planned: &mut PlannedFault, id: FaultId)
     if matches!(target, Target::Nodes(_)) || hit.is_empty() {
         return;
     }
-    let Some(first) = first_of_domain(session.scenario(), *domain, target, hit) else { return };
+    let member = match target {
+        Target::Node(member) => Some(*member),
+        _ => session.node_in_hit_domain(id),
+    };
+    let Some(member) = member else { return };
+    let Some(first) = first_of_domain(session.scenario(), *domain, member) else { return };
 
     let has_trigger = planned.fault.inner() != &planned.fault;
     if !has_trigger
@@ -57,29 +62,11 @@ fn pin_to_hit_domain(session: &Session, planned: &mut PlannedFault, id: FaultId)
     planned.fault = planned.fault.clone().aimed(|_| Some(Target::Node(first)));
 }
 
-/// Returns the lowest node of the domain that `target` has selected, given the nodes it has `hit`.
-fn first_of_domain(
-    scenario: &Scenario,
-    domain: Domain,
-    target: &Target,
-    hit: &[Address],
-) -> Option<Address> {
+/// Returns the lowest node of the domain that contains `member`.
+fn first_of_domain(scenario: &Scenario, domain: Domain, member: Address) -> Option<Address> {
     let places = locations_and_versions(scenario);
-    let domain_of = |node: &Address| places.get(node.index()).map(|place| place.name(domain));
-    let mut nodes = (1..=scenario.nodes).map(Address::Node);
-
-    if let Target::Node(member) = target {
-        return nodes.find(|node| domain_of(node) == domain_of(member));
-    }
-    let hit_domain = domain_of(hit.first()?);
-    if hit.iter().all(|node| domain_of(node) == hit_domain) {
-        nodes.find(|node| domain_of(node) == hit_domain)
-    } else {
-        // The hit nodes span several domains, so the fault is a partition, whose targets are its
-        // smaller side. If a zone with n1, n2 and n3 is partitioned from n4 and n5 in two other
-        // zones, the targets are n4 and n5. So the domain consists of the nodes that were not hit.
-        nodes.find(|node| !hit.contains(node))
-    }
+    let domain_of = |node: Address| places.get(node.index()).map(|place| place.name(domain));
+    (1..=scenario.nodes).map(Address::Node).find(|node| domain_of(*node) == domain_of(member))
 }
 
 /// Adjusts the faults in `changed` so that they hit the same targets as in `before`. Skips any
@@ -124,4 +111,26 @@ fn first_instance(before: &Scenario, changed: &Scenario, target: &Target) -> Opt
     let instances = |scenario| Names::of(scenario).find(name).len();
     let has_multiplied = instances(before) == 1 && instances(changed) > 1;
     has_multiplied.then(|| Target::Named(vec![format!("{name}.1")]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::Instant;
+
+    #[test]
+    fn a_partitioned_zone_is_pinned_even_if_it_is_the_larger_side() {
+        let text = r#"Scenario(title: "Zones", protocol: Raft(), nodes: 5,
+            topology: Spread(zones: ["a", "b"]),
+            faults: [(id: "cut", at: "2s", fault: Correlated(domain: Zone, of: Leader, effect: CutOff))])"#;
+        // With seed 1, the leader's zone has n1, n3 and n5. With seed 3, it has n2 and n4.
+        for (seed, first) in [(1, 1), (3, 2)] {
+            let scenario = crate::lab::read_scenario("zones", text).expect("valid");
+            let mut session = Session::new(scenario, seed);
+            session.advance_to(Instant(2_100_000), u64::MAX);
+            let pinned = for_rerun(&session).faults.remove(0).fault;
+            let FaultSpec::Correlated { of, .. } = pinned else { panic!("{pinned:?}") };
+            assert_eq!(of, Some(Target::Node(Address::Node(first))), "seed {seed}");
+        }
+    }
 }

@@ -95,7 +95,7 @@ impl NodeSelector {
     }
 
     /// Returns the selected addresses, or `None` if the selector is unresolved.
-    fn resolved(&self) -> Option<&[Address]> {
+    pub(crate) fn resolved(&self) -> Option<&[Address]> {
         match self {
             NodeSelector::Only(addresses) => Some(addresses),
             _ => None,
