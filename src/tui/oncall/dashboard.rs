@@ -267,9 +267,10 @@ pub(super) fn aloud(dashboard: &Dashboard, selected: Node) -> String {
     let cells = node_table::cells(telemetry, selected);
     let metrics = cells.iter().map(|cell| format!("{} {}", cell.heading, cell.value)).join(", ");
     match risk::of(dashboard, selected) {
-        Some(risk) => {
+        // The exam has no actions, so its screen does not warn of their risks either.
+        Some(risk) if !dashboard.is_exam => {
             format!("{opening} {metrics}. {}", text::risk(telemetry.system, selected, risk))
         }
-        None => format!("{opening} {metrics}."),
+        _ => format!("{opening} {metrics}."),
     }
 }

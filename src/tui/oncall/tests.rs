@@ -202,6 +202,22 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
 
 #[test]
 #[ignore = "slow"]
+fn a_screen_reader_gets_no_risk_in_the_exam() {
+    let case = case_of(System::Services, Kind::ProcessExited);
+    let mut dashboard = Investigation::new(case).dashboard;
+    let (node, risk) = System::Services
+        .nodes()
+        .find_map(|node| Some((node, crate::oncall::risk::of(&dashboard, node)?)))
+        .expect("the crashed instance's peer is the last of its service");
+    let warning = super::text::risk(System::Services, node, risk);
+    assert!(super::dashboard::aloud(&dashboard, node).contains(&warning));
+    dashboard.is_exam = true;
+    let spoken = super::dashboard::aloud(&dashboard, node);
+    assert!(!spoken.contains(&warning), "{spoken}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_risk_is_shown_before_the_action_and_the_lab_has_the_action() {
     let mut state = playing(Dealer::deal(CaseNumber::new(8101).expect("in range")));
     for (keys, warning) in
