@@ -27,7 +27,7 @@ pub struct Args {
     /// Scenarios, lessons, talks, textbook moments, files or replay tokens; one URL is printed for each
     #[arg(value_name = "RUN|LESSON|TALK", required_unless_present = "talk")]
     what: Vec<String>,
-    /// Open the run at this simulated time, or present it from the step with this number
+    /// Open the run at this simulated time or an incident's UTC time, or present it from the step with this number
     #[arg(long, value_name = "TIME|STEP", value_parser = Position::parse)]
     at: Option<Position>,
     /// Open the homework of this built-in talk
@@ -64,10 +64,9 @@ fn url_fragment(argument: &str, args: &Args) -> Result<String> {
     if is_only_talk || matches!(args.at, Some(Position::Step(_))) {
         return talk_fragment(argument, args);
     }
-    let at = args.at.as_ref().map(|position| position.time(None)).transpose()?;
 
     if LESSONS.iter().any(|(name, _)| *name == argument) {
-        if at.is_some() || args.seed.is_some() {
+        if args.at.is_some() || args.seed.is_some() {
             let message =
                 format!("--at and --seed cannot be used with a lesson, such as `{argument}`");
             return Err(message.into());
@@ -81,7 +80,7 @@ fn url_fragment(argument: &str, args: &Args) -> Result<String> {
         );
         return Err(message.into());
     }
-    run_fragment(argument, at, args.seed)
+    run_fragment(argument, args)
 }
 
 /// Links to a built-in talk by its name, and to a saved run by its token.
@@ -107,21 +106,22 @@ fn talk_fragment(argument: &str, args: &Args) -> Result<String> {
     Ok(format!("{TALK_LINK}{target}/{step_number}"))
 }
 
-/// Links to a scenario or a replay, opened at the time `at` if that is set.
-fn run_fragment(argument: &str, at: Option<Instant>, seed: Option<u64>) -> Result<String> {
-    let Resolved { source, seed: saved_seed, .. } = resolve_run_argument::read(argument)?;
+/// Links to a scenario or a replay, opened at the time of `--at` if that is given.
+fn run_fragment(argument: &str, args: &Args) -> Result<String> {
+    let Resolved { source, incident, seed } = resolve_run_argument::resolve(argument, args.seed)?;
+    let at = args.at.as_ref().map(|position| position.time(incident)).transpose()?;
     let (name, file) = match source {
-        RunSource::Replay(replay) => return replay_token(&replay, at, seed),
+        RunSource::Replay(replay) => return replay_token(&replay, at, args.seed),
         RunSource::Scenario(name, file) => (name, file),
     };
     let is_builtin = is_builtin_run(&name) && !resolve_run_argument::is_file(argument);
-    if is_builtin && at.is_none() && seed.is_none() {
+    if is_builtin && at.is_none() && args.seed.is_none() {
         return Ok(name);
     }
 
     // A name cannot carry a file, a seed or a time, so build the run and link to its token.
     let end = Instant(file.scenario.until.0);
-    let mut session = Session::new(file.scenario, seed.or(saved_seed).unwrap_or(SEED));
+    let mut session = Session::new(file.scenario, seed.unwrap_or(SEED));
     if let Some(at) = at {
         let limit_error = run_within_event_limit::advance(&mut session, &name, at.min(end))?;
         if let Some(message) = limit_error {

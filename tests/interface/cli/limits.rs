@@ -131,6 +131,22 @@ fn the_faults_of_a_scene_are_checked_against_its_own_scenario() {
 }
 
 #[test]
+fn link_uses_the_seed_and_the_clock_of_an_incident() {
+    let link = |arguments: &[&str]| {
+        let url = ends(&[&["link", "--page", "https://example.org/"], arguments].concat(), 0);
+        url.trim().split_once('#').expect("a fragment").1.to_owned()
+    };
+    // The incident's seed is 2, and each simulated second is one minute from 15:30 UTC.
+    let baseline = link(&["facebook-2021", "--at", "1s", "--seed", "2"]);
+    assert_eq!(link(&["facebook-2021", "--at", "1s"]), baseline);
+    assert_eq!(link(&["facebook-2021", "--at", "15:31"]), baseline);
+    assert_eq!(link(&[&baseline, "--at", "15:31"]), baseline);
+    assert_ne!(link(&["facebook-2021", "--at", "1s", "--seed", "1"]), baseline);
+    let not_an_incident = ["link", "steady", "--at", "15:31", "--page", "https://example.org/"];
+    assert_refused(&not_an_incident, "only incidents have");
+}
+
+#[test]
 fn link_applies_or_refuses_every_option() {
     let link = |arguments: &[&str]| {
         let url = ends(&[&["link", "--page", "https://example.org/"], arguments].concat(), 0);
