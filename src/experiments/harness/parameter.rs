@@ -314,6 +314,9 @@ impl Settings {
 
 /// Finds a parameter by name. The error lists the valid names.
 fn parameter_index(parameters: &[Parameter], name: &str) -> Result<usize, String> {
+    if parameters.is_empty() {
+        return Err(format!("there is no parameter `{name}`; this experiment has no parameters"));
+    }
     parameters.iter().position(|parameter| parameter.is_named(name)).ok_or_else(|| {
         let names = parameters.iter().map(|parameter| parameter_title(parameter.name)).join(", ");
         format!("there is no parameter `{name}`; expected one of {names}")
@@ -429,6 +432,12 @@ mod tests {
         let settings = read(&["ks = 1 .. 3; 7", "cuts=0.5;1.5"]).expect("good settings");
         assert_eq!(settings.wholes("ks"), [1, 2, 3, 7]);
         assert_eq!(settings.numbers("cuts"), [0.5, 1.5]);
+    }
+
+    #[test]
+    fn an_experiment_without_parameters_says_so() {
+        let error = Settings::read(&[], &["x=1".to_owned()]).expect_err("it is unknown");
+        assert_eq!(error, "there is no parameter `x`; this experiment has no parameters");
     }
 
     #[test]
