@@ -180,8 +180,8 @@ impl Sweep {
         let runs = parallel_map(values.len() * seeds, trials.threads, |run_index| {
             let (value, _) = &values[run_index / seeds];
             // Use consecutive seeds starting at the given one, so that `faultlab run --seed` can
-            // reproduce a result.
-            let seed = trials.seed + (run_index % seeds) as u64;
+            // reproduce a result. The largest seed is followed by 0.
+            let seed = trials.seed.wrapping_add((run_index % seeds) as u64);
             match self.scenario_with(value) {
                 Ok(scenario) => Run::of(&scenario, seed),
                 Err(_) => Run::default(),
@@ -309,6 +309,15 @@ mod tests {
     fn swept(settings: &str) -> Result<SweepResults, OverrideError> {
         let sweep = Sweep::new(&scenario(), &[settings.to_owned()])?;
         Ok(sweep.run(&Trials { count: 1, seed: 1, threads: 2 }))
+    }
+
+    #[test]
+    fn a_sweep_can_start_at_the_largest_seed() {
+        let text = r#"Scenario(title: "t", nodes: 3, protocol: Raft(), until: "500ms")"#;
+        let scenario = read_scenario("t", text).expect("it is valid");
+        let sweep = Sweep::new(&scenario, &["nodes=3,5".to_owned()]).expect("it can be swept");
+        let results = sweep.run(&Trials { count: 2, seed: u64::MAX, threads: 1 });
+        assert_eq!((results.seeds, results.points.len()), (2, 2));
     }
 
     /// By Little's law, an instance that makes 25 calls per second, each taking 512 ms, needs 12.8
