@@ -47,6 +47,9 @@ pub struct FaultMix {
 }
 
 /// Generates a random fault schedule. The same seed and parameters give the same schedule.
+///
+/// # Panics
+/// Panics if a fault is to be generated and `fault_mix.only` is not one of the names in `STORMY`.
 pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
     let mut scheduled: Vec<ScheduledFault> =
         (0..fault_mix.strikes).map(|index| scheduled_fault(seed, index, fault_mix)).collect();
@@ -166,12 +169,15 @@ fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> Faul
             FaultSpec::FlipBit { node, place: CorruptionSite::Transit, rate: rng.rate() }
         }
         // The remaining classes share a generator, so draw until it produces the right one.
-        Some(class_name) => loop {
-            let fault = benign_fault(rng, lasts, fault_mix);
-            if super::class(&fault).name == class_name {
-                return fault;
+        Some(class_name) => {
+            assert!(STORMY.contains(&class_name), "`{class_name}` is not one of {STORMY:?}");
+            loop {
+                let fault = benign_fault(rng, lasts, fault_mix);
+                if super::class(&fault).name == class_name {
+                    return fault;
+                }
             }
-        },
+        }
     }
 }
 
@@ -344,6 +350,22 @@ mod tests {
     use super::*;
 
     const BENIGN: [&str; 5] = ["crash-stop", "crash-recovery", "omission", "timing", "partition"];
+
+    #[test]
+    #[should_panic(expected = "`crash` is not one of")]
+    fn an_unknown_class_is_reported() {
+        let fault_mix = FaultMix {
+            nodes: 5,
+            led: true,
+            strikes: 1,
+            from: Span::ZERO,
+            until: Span::secs(1),
+            only: Some("crash".to_owned()),
+            liars: Vec::new(),
+            amnesia: false,
+        };
+        storm(1, &fault_mix);
+    }
 
     #[test]
     fn schedule_is_deterministic_and_heals_in_time() {
