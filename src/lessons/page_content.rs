@@ -235,7 +235,7 @@ impl Page {
     /// Returns the input that runs the experiment bound to the key `letter`, if that experiment is
     /// available.
     pub fn probe(&self, letter: char) -> Option<Input> {
-        let index = usize::from((letter as u8).checked_sub(b'a')?);
+        let index = usize::from(u8::try_from(letter).ok()?.checked_sub(b'a')?);
         // One offer covers all the experiments, and holds the index of the last.
         let covers_index =
             |offer: &Offer| matches!(offer.input, Input::Probe(last) if index <= last);

@@ -362,6 +362,21 @@ fn edited_lesson_resumes_and_keeps_its_answers() {
 }
 
 #[test]
+fn only_ascii_letters_run_experiments() {
+    let (tutor, session) = until(&small(), "hello");
+    let mut page = tutor.screen(&session);
+    page.offers[0].input = Input::Probe(1);
+    assert_eq!(
+        ['a', 'b'].map(|key| page.probe(key)),
+        [0, 1].map(|index| Some(Input::Probe(index)))
+    );
+    // The low bytes of `š` and `ѡ` are that of `a`.
+    for key in ['c', 'A', 'é', 'š', 'ѡ'] {
+        assert_eq!(page.probe(key), None, "{key}");
+    }
+}
+
+#[test]
 fn only_the_first_answer_is_stored() {
     let (mut tutor, mut session) = until(&small(), "last");
     for answer in [1, 2] {
