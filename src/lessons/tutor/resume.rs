@@ -182,7 +182,7 @@ impl Tutor {
     }
 
     /// Switches to an edited version of the lesson, at the step with the same name. The run is kept
-    /// unless the scenario, the step order or the current step has changed.
+    /// unless the scenario, the step order, the current step or `Lesson::exam` has changed.
     pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
         let lesson = shuffle_if_exam(lesson, self.attempt - 1, self.saved_progress.salt());
         if !has_same_outline(&self.lesson, &lesson) {
@@ -212,6 +212,10 @@ impl Tutor {
         let (mut tutor, mut run) = Tutor::start_unshuffled(lesson, self.saved_progress.clone());
         if still_exists {
             tutor.skip_to(&mut run, name);
+        }
+        // Set this after skipping, which would record feedback on answers that were never given.
+        if tutor.lesson.exam {
+            tutor.withheld_feedback = Some(self.withheld_feedback.take().unwrap_or_default());
         }
         tutor.answers.append(&mut self.answers);
         tutor.first_answers.clone_from(&self.first_answers);
@@ -256,11 +260,13 @@ fn saves_result(step: &LessonStep) -> bool {
         || step.is_question()
 }
 
-/// Returns whether two versions of a lesson start the same run, and have the same steps by name.
+/// Returns whether two versions of a lesson start the same run, have the same steps by name, and
+/// agree on whether it is an exam.
 fn has_same_outline(old: &Lesson, new: &Lesson) -> bool {
     let old_names = old.steps().iter().map(LessonStep::name);
     let new_names = new.steps().iter().map(LessonStep::name);
     old.seed == new.seed
+        && old.exam == new.exam
         && old.starts == new.starts
         && old.scenario() == new.scenario()
         && old_names.eq(new_names)

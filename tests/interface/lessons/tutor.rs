@@ -362,6 +362,25 @@ fn edited_lesson_resumes_and_keeps_its_answers() {
 }
 
 #[test]
+fn an_edited_lesson_withholds_feedback_if_it_is_an_exam() {
+    for (was_exam, is_exam, seed) in
+        [(true, true, 1), (true, true, 2), (false, true, 1), (true, false, 1), (false, false, 2)]
+    {
+        let original = Lesson { exam: was_exam, seed: 1, ..small() };
+        let (mut tutor, mut session) = Tutor::begin(original, LessonProgress::default());
+        tutor.revise(&mut session, Lesson { exam: is_exam, seed, ..small() });
+        while tutor.lesson().beats[tutor.step_index()].name() != "last" {
+            if tutor.step(&mut session, Input::Next).is_err() {
+                tutor.step(&mut session, Input::Skip).expect("an open step can be skipped");
+            }
+        }
+        tutor.step(&mut session, Input::Skip).expect("a question can be skipped");
+        let page = tutor.screen(&session).plain();
+        assert_eq!(page.contains("The right answer"), !is_exam, "{was_exam} {seed}: {page}");
+    }
+}
+
+#[test]
 fn only_ascii_letters_run_experiments() {
     let (tutor, session) = until(&small(), "hello");
     let mut page = tutor.screen(&session);
