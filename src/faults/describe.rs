@@ -212,10 +212,16 @@ impl FaultSpec {
 
 impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
-        if let Some(script_line) = self.script_step() {
-            return script_line.fmt(f);
+        match self.script_step() {
+            // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
+            Some(script_line) => script_line.fmt(f),
+            None => self.fmt_by_kind(f),
         }
+    }
+}
+
+impl FaultSpec {
+    fn fmt_by_kind(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Inflections { s, its, clock } = Inflections::of(self);
         match self {
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),

@@ -168,9 +168,9 @@ fn a_signal_or_ctrl_c_ends_a_wait_and_keeps_the_saved_progress() {
         let saved = progress();
         begin_wait(&mut pty);
         if code == 0 {
-            pty.send("\x03")
+            pty.send("\x03");
         } else {
-            signal(&folder, name)
+            signal(&folder, name);
         }
 
         wait_for_prompt(&pty);
@@ -189,9 +189,9 @@ fn a_wait_can_be_suspended_resumed_and_killed() {
     let question = begin_wait(&mut pty);
     for is_key in [true, false] {
         if is_key {
-            pty.send("\x1a")
+            pty.send("\x1a");
         } else {
-            signal(&folder, "TSTP")
+            signal(&folder, "TSTP");
         }
         pty.wait_text("Stopped");
         pty.assert_screen_restored();
