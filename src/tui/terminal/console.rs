@@ -155,6 +155,8 @@ impl Console {
         loop {
             match self.signals.try_recv() {
                 Ok(Caught::Stop) | Err(TryRecvError::Empty) => thread::sleep(RESUME_POLL),
+                // Setting up the terminal now would stop the process in a way that `kill` cannot end.
+                Ok(Caught::Continue) if signals::is_in_background() => signals::send_stop()?,
                 Ok(caught) => return self.handle_signal(caught),
                 Err(TryRecvError::Disconnected) => return Ok(()),
             }

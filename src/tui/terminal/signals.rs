@@ -16,7 +16,7 @@ pub enum Caught {
 #[cfg(unix)]
 mod unix {
     use nix::sys::signal::{Signal as Number, kill};
-    use nix::unistd::{Pid, getpgrp, getppid, getsid};
+    use nix::unistd::{Pid, getpgrp, getppid, getsid, tcgetpgrp};
     use tokio::signal::unix::{Signal, SignalKind, signal};
 
     use super::{Caught, io};
@@ -30,6 +30,11 @@ mod unix {
     pub fn can_be_continued() -> bool {
         let Ok(session) = getsid(None) else { return false };
         getpgrp() != session && getsid(Some(getppid())) == Ok(session)
+    }
+
+    /// Returns whether another job has the terminal, as after the shell's `bg`.
+    pub(crate) fn is_in_background() -> bool {
+        tcgetpgrp(io::stdout()).is_ok_and(|foreground| foreground != getpgrp())
     }
 
     /// Sends `SIGSTOP` to the process group. A `SIGCONT` follows when it is continued.
@@ -95,9 +100,9 @@ mod unix {
 }
 
 #[cfg(unix)]
-pub(super) use unix::send_stop;
-#[cfg(unix)]
 pub use unix::{Signals, can_be_continued};
+#[cfg(unix)]
+pub(super) use unix::{is_in_background, send_stop};
 
 #[cfg(not(unix))]
 mod other {
@@ -105,6 +110,10 @@ mod other {
 
     /// Returns `false`: this platform has no job control.
     pub fn can_be_continued() -> bool {
+        false
+    }
+
+    pub(crate) const fn is_in_background() -> bool {
         false
     }
 
@@ -142,6 +151,6 @@ mod other {
 }
 
 #[cfg(not(unix))]
-pub(super) use other::send_stop;
-#[cfg(not(unix))]
 pub use other::{Signals, can_be_continued};
+#[cfg(not(unix))]
+pub(super) use other::{is_in_background, send_stop};

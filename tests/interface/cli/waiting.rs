@@ -201,6 +201,11 @@ fn a_wait_can_be_suspended_resumed_and_killed() {
 
     pty.send("\x1a");
     pty.wait_text("Stopped");
+    // In the background it has no terminal, so it must stop again, and still end when killed.
+    pty.send(
+        "clear; bg; until jobs %1 | grep -q Stopped; do sleep 0.1; done; echo \"again $?.\"\n",
+    );
+    pty.wait_text("again 0.");
     pty.send("clear; kill %1; while kill -0 $(cat pid); do sleep 0.1; done\n");
     pty.wait_text("Exit 143");
     pty.assert_screen_restored();
