@@ -124,7 +124,7 @@ impl Sweep {
             let wording = Wording::new("no setting has more than one value", expected);
             return Err(error(&all_settings, wording));
         };
-        Sweep::over(scenario, path, &text)
+        Sweep::over(scenario, path, &text).map_err(|error| with_comma_hint(error, &text))
     }
 
     /// Creates a sweep of one setting over the list or range in `text`, and checks each value.
@@ -194,6 +194,16 @@ impl Sweep {
 
 fn error(setting: &str, wording: Wording) -> OverrideError {
     OverrideError { setting: setting.to_owned(), wording }
+}
+
+/// Adds advice if the values may be wrong because `1,5ms` was split into `1` and `5ms`.
+fn with_comma_hint(mut error: OverrideError, values: &str) -> OverrideError {
+    let is_split_number = |bytes: &[u8]| matches!(bytes, [b'0'..=b'9', b',', b'0'..=b'9']);
+    if error.wording.help.is_none() && values.as_bytes().windows(3).any(is_split_number) {
+        let hint = "a comma separates values here, so write a fraction with a decimal point";
+        error.wording.help = Some(hint.to_owned());
+    }
+    error
 }
 
 /// Splits text into settings, keeping lists together: `pool=5, 10, wait=1s` has two settings.
@@ -352,6 +362,7 @@ mod tests {
     fn invalid_sweeps_are_reported() {
         for (settings, says) in [
             ("api.db.pool = 20", "no setting has more than one value"),
+            ("api.db.timeout = 1,5s", "a comma separates values"),
             ("api.db.pool = 5..10, api.copies = 2, 3", "only one setting"),
             ("api.db.pol = 5..10", "did you mean `pool`?"),
             ("api.db.pool = 0..10", "out of range"),

@@ -5,6 +5,7 @@
 //! the experiment then reads each value with the getter for its `Kind`. A getter panics if the name
 //! is undeclared or of another kind, since that is a bug in the experiment.
 
+use crate::lab::parse::translate_ron_errors::same_name;
 use crate::sim::time;
 use itertools::Itertools;
 use serde::ser::{Serialize, SerializeMap, Serializer};
@@ -86,7 +87,7 @@ pub struct Settings(Vec<(&'static str, Value)>);
 impl Parameter {
     /// Returns whether `name` is the parameter's declared name or its displayed one.
     fn is_named(&self, name: &str) -> bool {
-        self.name == name || parameter_title(self.name) == name
+        same_name(self.name, name) || same_name(parameter_title(self.name), name)
     }
 
     fn default_value(&self) -> Value {
@@ -123,7 +124,7 @@ impl Kind {
     fn read(self, text: &str) -> Option<Value> {
         match self {
             Kind::Whole(least, most) => parse_integer(text, (least, most)).map(Value::Integer),
-            Kind::Name => is_valid_name(text).then(|| Value::Name(text.to_owned())),
+            Kind::Name => is_valid_name(text).then(|| Value::Name(text.to_lowercase())),
             Kind::WordOr(word, ..) if text.eq_ignore_ascii_case(word) => Some(Value::Keyword(word)),
             Kind::Number(least, most) | Kind::WordOr(_, least, most) => {
                 parse_number(text, (least, most)).map(Value::Number)
@@ -177,15 +178,21 @@ fn parse_integers(text: &str, bounds: (u64, u64)) -> Option<Vec<u64>> {
     (low <= high).then(|| (low..=high).collect())
 }
 
-/// Parses a plain decimal number within the bounds. Rejects signs, exponents, `inf` and `NaN`.
+/// Parses a plain decimal number or a percentage within the bounds. Rejects signs, exponents, `inf`
+/// and `NaN`.
 fn parse_number(text: &str, (least, most): Bounds) -> Option<f64> {
+    let (text, divisor) = match text.strip_suffix('%') {
+        Some(percent) => (percent.trim_end(), 100.0),
+        None => (text, 1.0),
+    };
     let is_plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
         && text.starts_with(|first: char| first.is_ascii_digit())
         && text.ends_with(|last: char| last.is_ascii_digit());
     if !is_plain {
         return None;
     }
-    text.parse().ok().filter(|number| (least..=most).contains(number))
+    let number = text.parse::<f64>().ok()? / divisor;
+    (least..=most).contains(&number).then_some(number)
 }
 
 /// Splits a range into its ends. A single number is returned as both ends.
@@ -228,7 +235,7 @@ impl Settings {
             let parameter = &parameters[index];
             let Some(value) = parameter.kind.read(text) else {
                 let expected = parameter.kind.expected();
-                return Err(format!("{name}: found `{text}`, expected {expected}"));
+                return Err(format!("{name}: found `{text}`, expected {expected}{}", advice(text)));
             };
             values[index] = (parameter.name, value);
         }
@@ -309,6 +316,19 @@ impl Settings {
     /// Returns whether a parameter has its default value.
     pub fn is_default(&self, parameter: &Parameter) -> bool {
         parameter.kind.read(parameter.default).as_ref() == Some(self.get(parameter.name))
+    }
+}
+
+/// Names a mistake in a number that the parameter's range does not explain.
+fn advice(text: &str) -> &'static str {
+    if !text.starts_with(|c: char| c.is_ascii_digit()) {
+        ""
+    } else if text.contains(',') {
+        ", without a comma"
+    } else if text.ends_with(char::is_alphabetic) {
+        ", without a unit"
+    } else {
+        ""
     }
 }
 
@@ -435,6 +455,12 @@ mod tests {
     }
 
     #[test]
+    fn a_range_may_have_a_dash_and_percentages() {
+        let plain = read(&["spread=0.25..0.5"]).expect("it is valid");
+        assert_eq!(read(&["Spread=25%–50 %"]), Ok(plain));
+    }
+
+    #[test]
     fn an_experiment_without_parameters_says_so() {
         let error = Settings::read(&[], &["x=1".to_owned()]).expect_err("it is unknown");
         assert_eq!(error, "there is no parameter `x`; this experiment has no parameters");
@@ -458,6 +484,8 @@ mod tests {
             ("spread=0....1", "a range `a..b`"),
             ("out=1..2;", "separated by `;`"),
             (many.as_str(), "separated by `;`"),
+            ("WAIT=2,5", "without a comma"),
+            ("wait=2ms", "without a unit"),
             ("ks=1.5", "whole numbers from 1 to 99"),
             ("ks=3..1", "or as `a..b`"),
             ("ks=1..33", "up to 32"),

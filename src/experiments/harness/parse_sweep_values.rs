@@ -102,7 +102,10 @@ pub type Tried = (String, Option<Value>);
 pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wording> {
     let mut values = Vec::new();
     for item in overrides::settings(text).map(str::trim) {
-        match parse_range(item, &fits)? {
+        // For a setting that takes a range, `150-300ms, 200-400ms` is a list of two values.
+        let is_one_value = !item.contains("..") && split_range(item).is_some() && fits(item);
+        let range = if is_one_value { None } else { parse_range(item, &fits)? };
+        match range {
             Some(range) => {
                 values.extend(range.into_iter().map(|value| (value.to_string(), Some(value))));
             }
@@ -228,6 +231,8 @@ mod tests {
         assert_eq!(read("100..400ms step 100ms", any), ["100ms", "200ms", "300ms", "400ms"]);
         assert_eq!(read("50..150/s step 50", any), ["50/s", "100/s", "150/s"]);
         assert_eq!(read("Refuse, Serve", any), ["Refuse", "Serve"]);
+        assert_eq!(read("1–3", |text| text.parse::<u8>().is_ok()), ["1", "2", "3"]);
+        assert_eq!(read("150-300ms, 200-400ms", any), ["150-300ms", "200-400ms"]);
         assert!(values("5", any).is_err() && values("1..4000 step 1", any).is_err());
     }
 
