@@ -263,8 +263,8 @@ pub(crate) fn check_timer_range(
         return Ok(());
     }
     // A single duration is checked as a range with equal ends.
-    let (low, high) = (found.0.start(), found.0.end());
-    let written = if low == high { low.to_string() } else { found.to_string() };
+    let low = found.0.start();
+    let written = if low == found.0.end() { low.to_string() } else { found.to_string() };
     let message = format!("`{written}` is out of range");
     Err(InvalidSetting {
         field,

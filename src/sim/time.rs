@@ -126,7 +126,7 @@ fn parse_part(text: &str) -> Option<Part<'_>> {
     Some(Part { micros: parse_scaled(number, unit)?, unit, remainder })
 }
 
-pub(crate) fn micros_per_unit(unit: &str) -> Option<u64> {
+fn micros_per_unit(unit: &str) -> Option<u64> {
     match unit.to_lowercase().as_str() {
         // The micro sign and the Greek letter mu look alike, so accept both.
         "us" | "\u{b5}s" | "\u{3bc}s" | "microsecond" | "microseconds" => Some(1),

@@ -487,7 +487,7 @@ fn needs_quotes(source: &Source<'_>, value: &BareValue, error: &Error) -> bool {
         // RON would read the `5` of `5ms`, and complain about that.
         return is_quantity && spellings::number(text).is_none();
     }
-    if is_quantity {
+    if is_quantity && !source.is_prose(&value.tokens) {
         return value.is_field_value || !source.has_adjacent_numbers(&value.tokens);
     }
     match error {

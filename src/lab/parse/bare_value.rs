@@ -56,6 +56,14 @@ impl Source<'_> {
         self.tokens[tokens.clone()].windows(2).any(|pair| pair.iter().all(is_number))
     }
 
+    /// Returns whether the tokens have two words in a row, other than in `1 ms to 2 ms`.
+    pub fn is_prose(&self, tokens: &Range<usize>) -> bool {
+        let is_word = |token: &Token| {
+            token.kind == Kind::Word && !self.text[token.range.clone()].eq_ignore_ascii_case("to")
+        };
+        self.tokens[tokens.clone()].windows(2).any(|pair| pair.iter().all(is_word))
+    }
+
     /// Returns the bare value of the last field that is named before the token `at`. The value
     /// includes a comma that cannot start another field, as in `loss: 0,5` and `nodes: n1, n2`.
     fn field_value_before(&self, at: usize) -> Option<Range<usize>> {

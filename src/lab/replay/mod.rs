@@ -534,7 +534,7 @@ mod tests {
         assert_error(&|r| r.reached = MOVES_MAX + 1, "expected at most 20000000");
         assert_error(&|r| r.moves = r.reached + 1, "is past its end");
         assert_error(&|r| r.acts.reverse(), "an action at");
-        assert_error(&|r| r.acts[0].0 = Instant(u64::MAX), "duration");
+        assert_error(&|r| r.acts[0].0 = Instant(u64::MAX), "at most 1000h");
         let hash = Digest(1);
         let named = |name: &str| Source::Embedded { name: name.to_owned(), hash };
         assert_error(&|r| r.scenario = named("steady"), "`steady` has changed since");

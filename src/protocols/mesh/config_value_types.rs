@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::sim::Span;
 use crate::sim::model::network::{TAIL_STEPS, tail};
-use crate::sim::time::{micros_per_unit, split_range};
+use crate::sim::time::split_range;
 
 /// A map from names to values that preserves file order, which is also the call order for
 /// dependencies. Duplicate names are kept so that validation can report their position.
@@ -286,12 +286,17 @@ impl FromStr for PerTime {
     }
 }
 
-/// Splits a rate such as `100/s` or `20 / sec` into its count and its period.
+/// Splits a rate such as `100/s` or `20 / sec` into its count and its period. Only the first letter
+/// of the unit counts, so that `Sekunde` and `minuto` work too.
 fn parse_rate(text: &str) -> Option<(f64, Span)> {
     let (count, unit) = text.split_once('/')?;
-    let period = Span(micros_per_unit(unit.trim().trim_end_matches('.'))?);
-    let is_allowed = UNITS.iter().any(|(_, allowed)| *allowed == period);
-    is_allowed.then_some((count.trim().parse().ok()?, period))
+    let unit = unit.trim().to_lowercase();
+    let is_not_minute = ["ms", "milli", "micro", "mo"].iter().any(|other| unit.starts_with(other));
+    if is_not_minute {
+        return None;
+    }
+    let &(_, period) = UNITS.iter().find(|(letter, _)| unit.starts_with(letter))?;
+    Some((count.trim().parse().ok()?, period))
 }
 
 impl Serialize for PerTime {
@@ -367,6 +372,7 @@ mod tests {
             assert_eq!((often.gap(), often.to_string().as_str()), (Span(gap), text));
         }
         assert_eq!("20 / sec".parse(), Ok(PerTime::second(20)));
+        assert_eq!("20/Sekunde".parse(), Ok(PerTime::second(20)));
         for wrong in ["", "100", "/s", "x/s", "0/s", "-1/s", "1/", "1/day", "1/ms", "nan/s"] {
             assert!(wrong.parse::<PerTime>().is_err(), "{wrong}");
         }

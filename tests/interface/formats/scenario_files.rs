@@ -65,6 +65,7 @@ const SYNTAX: &[Bad] = &[
     Bad("nodes: 5,", "nodes: 70000,", (4, 12), "70000", "from 1 to 1000"),
     Bad("keys: 4", "keys: 99999999999999999999", (9, 48), "99999999999999999999", "range"),
     Bad("\"A good one\"", "A good one", (2, 12), "A", "text in quotes"),
+    Bad("\"A good one\"", "5 good nodes, no faults", (2, 12), "5", "text in quotes"),
     Bad("\"A good one\"", "\"A good one", (2, 12), "\"A good one,…", "a closing quote"),
     Bad("\"A good one\"", "\u{201c}A good one", (2, 12), "\u{201c}A good one,…", "a closing quote"),
     Bad("\"A good one\"", "\"A \"good\" one\"", (2, 12), "\"A \"", "inside a string"),
