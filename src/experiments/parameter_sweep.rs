@@ -108,7 +108,7 @@ impl Sweep {
                         scenario = changed;
                         continue;
                     }
-                    Err(invalid) if split_range(text).is_none() => return Err(invalid),
+                    Err(invalid) if !is_meant_as_range(text) => return Err(invalid),
                     Err(_) => {}
                 }
             }
@@ -194,6 +194,10 @@ impl Sweep {
 
 fn error(setting: &str, wording: Wording) -> OverrideError {
     OverrideError { setting: setting.to_owned(), wording }
+}
+
+fn is_meant_as_range(text: &str) -> bool {
+    text.contains("..") || split_range(text).is_some()
 }
 
 /// Adds advice if the values may be wrong because `1,5ms` was split into `1` and `5ms`.
