@@ -59,7 +59,7 @@ const WRONG_RANGES: [(&str, &str); 7] = [
     ("A0ms, B0ms", "comma"),
 ];
 
-const TYPES: [Type; 15] = [
+const TYPES: [Type; 16] = [
     Type {
         plain: "\"A500ms\"",
         excluded: "\"1ms..2ms\"",
@@ -125,7 +125,6 @@ const TYPES: [Type; 15] = [
         accepted: &["\"A\"", "0xA", "+A", "“A”"],
         refused: &[
             ("A,000", "`A000`"),
-            ("A.000", "without a decimal point"),
             ("A,5", "comma"),
             ("A, B", "comma"),
             ("A..B", "is a range"),
@@ -134,6 +133,13 @@ const TYPES: [Type; 15] = [
             ("A/s", "without a unit"),
             ("A 000", "without spaces"),
         ],
+    },
+    // This leaves out `nodes`, for which `1.0` is plain RON.
+    Type {
+        plain: "A",
+        excluded: "1.0",
+        accepted: &[],
+        refused: &[("A.000", "without a decimal point")],
     },
     Type {
         plain: "true",
