@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # Functions that provide the tools which the checks need. Other scripts source this file.
 #
-# If micromamba is installed, missing tools come from conda-forge and go into a cache folder.
-# Otherwise rustup adds targets, and the user installs other programs.
+# rustup adds targets and compilers. If micromamba is installed, missing linters come from
+# conda-forge and go into a cache folder. Otherwise the user installs them.
 
 tools_cache=${XDG_CACHE_HOME:-$HOME/.cache}/faultlab
 
@@ -39,28 +39,26 @@ need_program() {
     from_conda "$1" "$1"
 }
 
-# Makes `cargo` able to compile for a target. This may put another toolchain on PATH.
+# Makes `cargo` able to compile for a target.
 need_target() {
     [ -d "$(rustc --print target-libdir --target "$1")" ] && return
-    if command -v micromamba >/dev/null; then
-        # A standard library works only with the compiler of the same version.
-        local version=1.96.0
-        from_conda "rust-$version" "rust=$version" \
-            rust-std-{x86_64-pc-windows-msvc,aarch64-apple-darwin,wasm32-unknown-unknown}"=$version"
-    else
-        may_install "the Rust target $1"
-        rustup target add "$1"
-    fi
+    may_install "the Rust target $1"
+    rustup target add "$1"
 }
 
-# Usage: need_rust VERSION    Makes `cargo` use that version of Rust, such as 1.93.
+# Usage: need_rust VERSION    Makes `cargo` use that version of Rust, such as 1.100.
 need_rust() {
-    if command -v micromamba >/dev/null; then
-        from_conda "rust-$1" "rust=$1"
-    else
-        may_install "Rust $1"
-        rustup toolchain install --profile minimal "$1"
-        export RUSTUP_TOOLCHAIN=$1
-    fi
-    [[ $(rustc --version) == "rustc $1."* ]]
+    [[ $(rustc --version) == "rustc $1."* ]] && return
+    may_install "Rust $1"
+    rustup toolchain install --profile minimal "$1"
+    export RUSTUP_TOOLCHAIN=$1
+}
+
+# Usage: need_node MAJOR    Fails unless Node.js is of that version or newer.
+need_node() {
+    local found
+    found=$(node --version 2>/dev/null) || found=none
+    [[ $found =~ ^v([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge "$1" ] && return
+    echo "This check needs Node.js $1 or newer, from nodejs.org; found $found." >&2
+    return 1
 }

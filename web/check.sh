@@ -1,22 +1,18 @@
 #!/usr/bin/env bash
-# Builds the web version unoptimised and tests it. Offers to install what a fresh Debian needs for
-# that.
+# Builds the web version unoptimised and tests it. On Debian, offers to install Chromium.
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../scripts/tools.sh
 
-packages=()
-./find-browser.sh >/dev/null || packages+=(chromium)
-command -v node >/dev/null || packages+=(nodejs)
-command -v npm >/dev/null || packages+=(npm)
-if [ ${#packages[@]} -gt 0 ]; then
+need_node 26
+if ! ./find-browser.sh >/dev/null; then
     if ! command -v apt-get >/dev/null; then
-        echo "This check needs ${packages[*]}. Install what is missing, and try again." >&2
+        echo "This check needs Chromium. Install it, and try again." >&2
         exit 1
     fi
-    may_install "${packages[*]} with apt-get"
+    may_install "chromium with apt-get"
     apt-get update -q
-    DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "${packages[@]}"
+    DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends chromium
 fi
 PROFILE=quick ./build.sh target/quick
 ./test.sh target/quick

@@ -4,16 +4,17 @@
 #
 #   web/test.sh [FOLDER]         (default: web/dist)
 #
-# Needs Node.js, Chromium and the binary: $FAULTLAB, or target/release/faultlab by default.
+# Needs Node.js 26, Chromium and the binary: $FAULTLAB, or target/release/faultlab by default.
 set -euo pipefail
 cd "$(dirname "$0")"
 dist=${1:-dist}
 faultlab=${FAULTLAB:-../target/release/faultlab}
 mkdir -p target
 source ../scripts/tools.sh
+need_node 26
 if ! [ -d target/node_modules/playwright-core ]; then
     may_install "playwright-core from npm, into web/target"
-    npm install --prefix target --no-save --no-audit --no-fund playwright-core@1.64.1
+    npm install --prefix target --no-save --no-audit --no-fund playwright-core@1.66.1
 fi
 
 # Ten seconds of each scenario, as a replay token that includes the run's digest. FAULTLAB_SHARE

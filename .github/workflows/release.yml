@@ -38,13 +38,16 @@ jobs:
         with:
           # The API is compared with that of a released commit.
           fetch-depth: 0
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
         with:
           components: clippy, rustfmt
           targets: x86_64-pc-windows-msvc, aarch64-apple-darwin, wasm32-unknown-unknown
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: .ci/run all
       # The last stage has tested these very files in a browser.
       - uses: actions/upload-pages-artifact@v5
@@ -65,7 +68,7 @@ jobs:
         include:
           # Debian 12, because a build on a newer system can need a newer glibc.
           - os: ubuntu-latest
-            container: rust:1.95.0-bookworm
+            container: rust:1.100.1-bookworm
     env:
       # The requirement that docs/install.md states.
       GLIBC_MAX: "2.34"
@@ -73,7 +76,7 @@ jobs:
       CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -C target-feature=+crt-static
     steps:
       - uses: actions/checkout@v7
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
       - run: scripts/archive.sh
       - uses: actions/upload-artifact@v7
         with:

@@ -197,6 +197,18 @@ impl Facts {
         }
         match &record.what {
             EventKind::Injected(_) if self.first_fault.is_none() => self.first_fault = Some(at),
+            EventKind::Life(ProcessState::Down) if let Some(node) = record.who => {
+                self.crashed.insert(node);
+            }
+            // A disk write is issued (`Saved`), and later becomes durable (`Synced`).
+            EventKind::Saved { ticket: write } if let Some(node) = record.who => {
+                self.pending_writes.insert((node, *write), at);
+            }
+            EventKind::Synced { ticket: write } if let Some(node) = record.who => {
+                if let Some(began) = self.pending_writes.remove(&(node, *write)) {
+                    self.fsync_times.push(at.since(began));
+                }
+            }
             // A crash lost disk writes.
             EventKind::Forgot { writes } => self.lost_writes += writes,
             // A message from another node was dropped because of overload.
@@ -214,34 +226,12 @@ impl Facts {
             EventKind::Noted(ProtocolEvent::Decided { slot, entry }) if entry.value != 0 => {
                 self.slots_by_request.entry(entry.value).or_default().insert(*slot);
             }
-            EventKind::Client(report) => self.observe_client(*report, at),
-            _ => {}
-        }
-        if let Some(node) = record.who {
-            self.observe_node(node, &record.what, at);
-        }
-    }
-
-    /// Tracks a node's crashes, disk writes and stored versions.
-    fn observe_node(&mut self, node: Address, event: &EventKind, at: Instant) {
-        match event {
-            EventKind::Life(ProcessState::Down) => {
-                self.crashed.insert(node);
-            }
-            // A disk write is issued (`Saved`), and later becomes durable (`Synced`).
-            EventKind::Saved { ticket: write } => {
-                self.pending_writes.insert((node, *write), at);
-            }
-            EventKind::Synced { ticket: write } => {
-                if let Some(began) = self.pending_writes.remove(&(node, *write)) {
-                    self.fsync_times.push(at.since(began));
-                }
-            }
             // A replica stored a new version of a key.
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            EventKind::Noted(ProtocolEvent::Holds(stored)) if let Some(node) = record.who => {
                 let replicas = self.versions.entry(stored.key).or_default();
                 replicas.insert(node, ReplicaVersion { stored: *stored, since: at });
             }
+            EventKind::Client(report) => self.observe_client(*report, at),
             _ => {}
         }
     }

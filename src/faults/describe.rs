@@ -212,18 +212,10 @@ impl FaultSpec {
 
 impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.script_step() {
-            // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
-            Some(script_line) => script_line.fmt(f),
-            None => self.fmt_by_kind(f),
-        }
-    }
-}
-
-impl FaultSpec {
-    fn fmt_by_kind(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Inflections { s, its, clock } = Inflections::of(self);
         match self {
+            // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
+            _ if let Some(script_line) = self.script_step() => script_line.fmt(f),
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
             FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
                 write!(f, "wipe the disk of {node}")

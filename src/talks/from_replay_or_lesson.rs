@@ -68,10 +68,10 @@ fn describe_command(command: &RunCommand) -> String {
     match command {
         RunCommand::Inject { fault, .. } => fault.to_string(),
         RunCommand::Heal(fault) => format!("heal {fault}"),
-        RunCommand::Set { switch, on } => match command.sentence() {
-            Some(text) => text.to_owned(),
-            None => format!("turn {switch} {}", if *on { "on" } else { "off" }),
-        },
+        _ if let Some(text) = command.sentence() => text.to_owned(),
+        RunCommand::Set { switch, on } => {
+            format!("turn {switch} {}", if *on { "on" } else { "off" })
+        }
     }
 }
 

@@ -188,10 +188,14 @@ fn repeated_writes_are_counted_in_every_protocol_that_can_have_them() {
                 }
                 // A primary stores each write as it arrives.
                 EventKind::Noted(ProtocolEvent::Stored { .. }) => {
-                    let cause = session.record(record.because[0].id()).map(|cause| &cause.what);
-                    let Some(EventKind::Delivered { detail, .. }) = cause else { continue };
-                    let Some(Op::Write { value, .. }) = detail.asks() else { continue };
-                    (value, record.at.0)
+                    match session.record(record.because[0].id()).map(|it| &it.what) {
+                        Some(EventKind::Delivered { detail, .. })
+                            if let Some(Op::Write { value, .. }) = detail.asks() =>
+                        {
+                            (value, record.at.0)
+                        }
+                        _ => continue,
+                    }
                 }
                 _ => continue,
             };

@@ -252,13 +252,9 @@ fn value_at(tokens: &TokenizedScenario<'_>, at: usize) -> String {
         plain if length == 1 => plain.to_owned(),
         // The four tokens are those of `Fixed("5ms")`.
         "Fixed" | "Uniform" if length == 4 => tokens.token_text(at + 2).to_owned(),
-        "Node" | "Nodes" => addresses(tokens, at).unwrap_or_else(|| on_one_line(tokens, at)),
-        _ => on_one_line(tokens, at),
+        "Node" | "Nodes" if let Some(nodes) = addresses(tokens, at) => nodes,
+        _ => tokens.text[tokens.range(at)].split_whitespace().join(" "),
     }
-}
-
-fn on_one_line(tokens: &TokenizedScenario<'_>, at: usize) -> String {
-    tokens.text[tokens.range(at)].split_whitespace().join(" ")
 }
 
 /// Writes the target `Nodes(["n1", "n2"])` as `n1 n2`. Returns `None` if it names services.

@@ -77,8 +77,7 @@ impl Tutor {
         input: &Input,
     ) -> Option<Result<(), &'static str>> {
         match self.current_step() {
-            LessonStep::Classify(classify) => {
-                let Input::Digit(digit) = *input else { return None };
+            LessonStep::Classify(classify) if let Input::Digit(digit) = *input => {
                 let right = right_answer(&self.lesson, &classify.step);
                 self.classify_input(digit, right)
             }

@@ -58,8 +58,8 @@ impl Tutor {
         let option = usize::from(digit.wrapping_sub(1));
         let step = self.current_step();
         match (step, self.step_state) {
-            (_, StepState::Open) if step.asked().is_some() => {
-                if step.asked().is_some_and(|question| option >= question.options.len()) {
+            (_, StepState::Open) if let Some(question) = step.asked() => {
+                if option >= question.options.len() {
                     return Err("there is no such answer");
                 }
                 self.step_state = StepState::AwaitingConfidence(option);
@@ -224,14 +224,13 @@ impl Tutor {
         let is_playing =
             self.step_state == StepState::PlayingOutcome || self.is_comparison_running();
         match self.current_step() {
+            // Showing a solution would replace the learner's own, which is about to succeed.
+            LessonStep::Do(_) if let Some(end) = self.completes_at => {
+                self.advance(session, end, u64::MAX);
+            }
             LessonStep::Do(_) => {
-                // Showing a solution would replace the learner's own, which is about to succeed.
-                if let Some(end) = self.completes_at {
-                    self.advance(session, end, u64::MAX);
-                } else {
-                    self.show_first_solution(session)?;
-                    self.last_shown_task = Some(self.step_index);
-                }
+                self.show_first_solution(session)?;
+                self.last_shown_task = Some(self.step_index);
             }
             LessonStep::Watch(watch) => {
                 let end = self.step_start_snapshot().clock() + watch.limit;

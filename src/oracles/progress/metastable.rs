@@ -113,9 +113,8 @@ impl Oracle for Metastable {
         }
         match &record.what {
             EventKind::Client(report) => self.on_client_report(record, report, truth, out),
-            EventKind::Noted(event) => {
-                let has_finished_start =
-                    record.who.is_some_and(|node| self.instances.observe(node, event));
+            EventKind::Noted(event) if let Some(node) = record.who => {
+                let has_finished_start = self.instances.observe(node, event);
                 if has_finished_start {
                     self.grace_since = record.at;
                 }

@@ -385,31 +385,23 @@ fn page_footer(context: &Context<'_>, offers: &[Offer]) -> Footer {
 /// Returns text for screen readers: the current toast, or the main statement of the screen in front.
 pub fn aloud(state: &State) -> String {
     let context = state.context();
-    let text = match context.toast {
-        Some(toast) => toast.to_owned(),
-        None => main_statement(state, &context),
-    };
-    state.theme.substitute_names(text).into_owned()
-}
-
-fn main_statement(state: &State, context: &Context<'_>) -> String {
-    match context.front {
-        Front::Board(_) => describe_keys(context),
-        Front::Explanation(lab) => match lab.selected_sentence() {
-            Some(index) => lab.sentences()[index].text.to_owned(),
-            None => lab.status_line().text.clone(),
-        },
+    let text = match context.front {
+        _ if let Some(toast) = context.toast => toast.to_owned(),
+        Front::Board(_) => describe_keys(&context),
+        Front::Explanation(lab) if let Some(index) = lab.selected_sentence() => {
+            lab.sentences()[index].text.to_owned()
+        }
         Front::Incident(lab) => incident::headline(lab).unwrap_or_default(),
-        Front::Home => home::selected_description(&state.home, context),
+        Front::Home => home::selected_description(&state.home, &context),
         Front::Screen(screen) => screen.screen_reader_text(),
         Front::Exercise(_, exercise) => exercise.page.plain(),
         Front::Manual(lab) => manual::caption(lab),
-        Front::Slide(lab, _) => match slide::shown(context) {
-            Some((_, slide)) => describe_slide(slide),
-            None => lab.status_line().text.clone(),
-        },
-        Front::Lab(lab) => lab.status_line().text.clone(),
-    }
+        Front::Slide(..) if let Some((_, slide)) = slide::shown(&context) => describe_slide(slide),
+        Front::Explanation(lab) | Front::Slide(lab, _) | Front::Lab(lab) => {
+            lab.status_line().text.clone()
+        }
+    };
+    state.theme.substitute_names(text).into_owned()
 }
 
 /// Lists the keys of the screen in front, each with what it does.

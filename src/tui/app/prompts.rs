@@ -63,11 +63,11 @@ fn draw_question(state: &State, ask: Ask, error: Option<&str>, area: Rect, buf: 
 /// Returns a text prompt's question, adapted to the open incident or talk.
 fn question(state: &State, ask: Ask) -> Cow<'static, str> {
     let player = state.lab.as_ref().and_then(|lab| lab.incident.shown());
-    match (ask, player, state.presenter()) {
-        (Ask::Time, Some(player), _) => {
+    match ask {
+        Ask::Time if let Some(player) = player => {
             format!("Go to which time? From {}.", player.incident.describe_period()).into()
         }
-        (Ask::VOTE_COUNTS, _, Some(presenter)) => {
+        Ask::VOTE_COUNTS if let Some(presenter) = state.presenter() => {
             audience_votes::prompt(presenter.answer_count()).into()
         }
         _ => ask.question().into(),

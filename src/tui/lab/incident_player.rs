@@ -209,26 +209,18 @@ impl IncidentPlayer {
             self.applied_what_ifs().unwrap_or_default()
         };
         match shown_what_ifs {
-            [] => self.opening_without_what_ifs(),
+            [] if let Some(settings) = &self.typed_settings => {
+                format!("This is the same day with {settings}.")
+            }
+            [] if let Some(repairs) = &self.repairs => repairs.opening(incident),
+            [] if let Some(opening) = &incident.opening => opening.says.clone(),
+            [] => incident.summary.clone(),
             [only] => incident.what_ifs[*only].description(),
             several => {
                 let mut sentences =
                     several.iter().map(|index| incident.what_ifs[*index].says.as_str());
                 sentences.join(" ")
             }
-        }
-    }
-
-    fn opening_without_what_ifs(&self) -> String {
-        if let Some(settings) = &self.typed_settings {
-            return format!("This is the same day with {settings}.");
-        }
-        if let Some(repairs) = &self.repairs {
-            return repairs.opening(self.incident);
-        }
-        match &self.incident.opening {
-            Some(opening) => opening.says.clone(),
-            None => self.incident.summary.clone(),
         }
     }
 

@@ -239,14 +239,13 @@ impl LessonController {
             return self.tutor.step(session, input);
         }
 
-        let task_index = self.course_task().map(|(index, _)| index);
-        match (&input, task_index) {
-            (Input::Restart, Some(task_index)) => {
+        match input {
+            Input::Restart if let Some((task_index, _)) = self.course_task() => {
                 let hints_shown = self.tutor.hints_shown();
                 self.tutor.step(session, Input::Goto(task_index))?;
                 self.show_hints(session, hints_shown);
             }
-            (Input::Next, _) => {
+            Input::Next => {
                 self.tutor.step(session, Input::Next)?;
                 // Skip the step that explains the task, because the result has shown its text.
                 if matches!(self.tutor.current_step(), LessonStep::Explain(_)) {

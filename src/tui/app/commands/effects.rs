@@ -36,18 +36,20 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
 pub(super) fn inject(state: &mut State, command: Command) {
     let exercise = state.lab.as_ref().and_then(|lab| lab.controlling_exercise());
     let variant = match command {
+        // The course's first task skips the menu, and injects the variant that solves it.
+        Command::Action(Action::Class(digit))
+            if let Some(variant) = exercise.and_then(|exercise| exercise.direct_variant(digit)) =>
+        {
+            Some(variant)
+        }
         Command::Action(Action::Inject(digit, letter)) => {
             action::offered_variant(digit, letter, state.scenario())
         }
-        Command::Action(Action::Class(digit)) => {
-            // The course's first task skips the menu, and injects the variant that solves it.
-            let direct = exercise.and_then(|exercise| exercise.direct_variant(digit));
-            if direct.is_none() && action::variants(digit).count() > 1 {
-                state.app_mut().variant_index = 0;
-                return state.ask(Prompt::Variant(digit));
-            }
-            direct.or_else(|| action::variants(digit).next())
+        Command::Action(Action::Class(digit)) if action::variants(digit).count() > 1 => {
+            state.app_mut().variant_index = 0;
+            return state.ask(Prompt::Variant(digit));
         }
+        Command::Action(Action::Class(digit)) => action::variants(digit).next(),
         _ => None,
     };
 

@@ -207,8 +207,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             Some(next) if exercise.offers(command) => open(state, next),
             _ => return false,
         },
-        Command::OpenIncident => {
-            let Some(name) = exercise.incident() else { return false };
+        Command::OpenIncident if let Some(name) = exercise.incident() => {
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);
         }

@@ -79,10 +79,10 @@ impl Scriptable for Raft {
     /// Parses the script command `disk NODE TERM… [term=TERM]`, which gives a log of no-ops with
     /// these terms (`2x64` means 64 entries of term 2) and the node's current term.
     fn disk(args: &mut ArgumentConsumer<'_>) -> Fallible<Stable> {
-        let term = args.lookup_parse("term")?.unwrap_or(0);
+        let term = args.take_key("term").map(str::parse).transpose()?.unwrap_or(0);
         let mut terms = Vec::new();
-        for argument in args.rest_pos() {
-            let (of, times) = argument.value.split_once('x').unwrap_or((&argument.value, "1"));
+        while let Some(run) = args.next_pos() {
+            let (of, times) = run.split_once('x').unwrap_or((run, "1"));
             terms.extend(std::iter::repeat_n(of.parse::<u64>()?, times.parse()?));
         }
         Ok(Stable::with_terms(term, terms))

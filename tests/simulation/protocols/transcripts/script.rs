@@ -3,7 +3,7 @@
 use faultlab::sim::{
     Address, ByzantineSigner, CallId, CrashDurability, LieKind, Op, Protocol, Span,
 };
-use goldenscript::{ArgumentConsumer, Command};
+use goldenscript::{ArgumentConsumer, Command, Context};
 
 use super::protocol_adapters::{Fallible, Scriptable};
 use super::stepped_cluster::{Flight, SteppedCluster};
@@ -22,11 +22,13 @@ impl<P: Scriptable> Default for Script<P> {
 }
 
 impl<P: Scriptable> goldenscript::Runner for Script<P> {
-    fn run(&mut self, command: &Command) -> Fallible<String> {
+    type Command = Command;
+
+    fn run(&mut self, command: &Command, context: &Context) -> Fallible<String> {
         let mut args = command.consume_args();
         if command.name == "cluster" {
             self.cluster = Some(new_cluster(&mut args)?);
-            args.reject_rest()?;
+            args.reject_next()?;
             return Ok(String::new());
         }
         if command.name == "request" {
@@ -35,9 +37,9 @@ impl<P: Scriptable> goldenscript::Runner for Script<P> {
             let cluster = self.cluster.as_mut().ok_or("no cluster yet")?;
             run_on(cluster, &command.name, &mut args)?;
         }
-        args.reject_rest()?;
+        args.reject_next()?;
         let text = self.cluster.as_mut().map(SteppedCluster::take_text).unwrap_or_default();
-        if command.silent && text.contains("VIOLATED") {
+        if context.silent && text.contains("VIOLATED") {
             return Err(format!("a silent command breaks an invariant:\n{text}").into());
         }
         Ok(text)
@@ -49,23 +51,26 @@ impl<P: Scriptable> Script<P> {
     /// `request NODE|all read|write k=KEY [v=VALUE] [client=1] [retry=SERIAL]`
     fn request(&mut self, args: &mut ArgumentConsumer<'_>) -> Fallible<()> {
         let cluster = self.cluster.as_mut().ok_or("no cluster yet")?;
-        let nodes = match args.next_pos().ok_or("which node?")?.value.as_str() {
+        let nodes = match args.next_pos().ok_or("which node?")? {
             "all" => (1..=cluster.nodes()).collect(),
             node => vec![node_of(node)?],
         };
-        let what = args.next_pos().ok_or("read or write?")?.value.clone();
-        let key = args.lookup_parse("k")?.ok_or("which k?")?;
-        let op = match what.as_str() {
+        let what = args.next_pos().ok_or("read or write?")?;
+        let key = args.take_key("k").map(str::parse).transpose()?.ok_or("which k?")?;
+        let op = match what {
             "read" => Op::Read { key },
-            "write" => Op::Write { key, value: args.lookup_parse("v")?.ok_or("which v?")? },
+            "write" => Op::Write {
+                key,
+                value: args.take_key("v").map(str::parse).transpose()?.ok_or("which v?")?,
+            },
             _ => return Err("read or write?".into()),
         };
-        let client: u16 = args.lookup_parse("client")?.unwrap_or(1);
+        let client: u16 = args.take_key("client").map(str::parse).transpose()?.unwrap_or(1);
         if self.calls.len() < usize::from(client) {
             self.calls.resize(usize::from(client), 0);
         }
         let made = &mut self.calls[usize::from(client) - 1];
-        let (serial, attempt) = match args.lookup_parse("retry")? {
+        let (serial, attempt) = match args.take_key("retry").map(str::parse).transpose()? {
             Some(serial) => (serial, 2),
             None => (*made + 1, 1),
         };
@@ -78,17 +83,18 @@ impl<P: Scriptable> Script<P> {
 /// Runs the script command that creates the cluster:
 /// `cluster nodes=N [spec="(setting: …)"] [autosync=false] [SWITCH=BOOL]…`
 fn new_cluster<P: Scriptable>(args: &mut ArgumentConsumer<'_>) -> Fallible<SteppedCluster<P>> {
-    let nodes = args.lookup_parse("nodes")?.ok_or("how many nodes?")?;
-    let autosync = args.lookup_parse("autosync")?.unwrap_or(true);
-    let spec = match args.lookup("spec") {
-        Some(argument) => faultlab::lab::parse::read_ron("spec", &argument.value)
-            .map_err(|report| report.to_string())?,
+    let nodes = args.take_key("nodes").map(str::parse).transpose()?.ok_or("how many nodes?")?;
+    let autosync = args.take_key("autosync").map(str::parse).transpose()?.unwrap_or(true);
+    let spec = match args.take_key("spec") {
+        Some(text) => {
+            faultlab::lab::parse::read_ron("spec", text).map_err(|report| report.to_string())?
+        }
         None => P::Spec::default(),
     };
     let mut protocol = P::from_spec(nodes, spec);
-    for argument in args.rest_key() {
-        if !protocol.set(argument.name(), argument.parse()?) {
-            return Err(format!("no switch {}", argument.name()).into());
+    while let Some((switch, on)) = args.next_key() {
+        if !protocol.set(switch, on.parse()?) {
+            return Err(format!("no switch {switch}").into());
         }
     }
     Ok(SteppedCluster::new(protocol, nodes, autosync))
@@ -105,7 +111,7 @@ fn run_on<P: Scriptable>(
         // timeout
         "timeout" => {
             let node = next_node(args)?;
-            let timer = timer_of(cluster, node, args.next_pos().map(|name| name.value.as_str()))?;
+            let timer = timer_of(cluster, node, args.next_pos())?;
             cluster.timeout(node, timer);
         }
         // deliver [from=NODE] [to=NODE] [kind=NAME] [count=N]: delivers the matching messages in
@@ -135,7 +141,7 @@ fn run_on<P: Scriptable>(
         // crash NODE [disk=kept|unsynced|wiped]: crashes a node; `disk` picks the surviving writes
         "crash" => {
             let node = next_node(args)?;
-            let mode = durability(args.lookup("disk").map_or("kept", |disk| disk.value.as_str()))?;
+            let mode = durability(args.take_key("disk").unwrap_or("kept"))?;
             cluster.crash(node, mode);
         }
         "restart" => cluster.boot(next_node(args)?),
@@ -153,7 +159,7 @@ fn run_on<P: Scriptable>(
             cluster.cut(from, to);
         }
         "heal" => cluster.heal(),
-        "wait" => cluster.wait(Span::parse(&args.next_pos().ok_or("how long?")?.value)?),
+        "wait" => cluster.wait(Span::parse(args.next_pos().ok_or("how long?")?)?),
         "status" => cluster.status(),
         _ => return Err(format!("no command {name}").into()),
     }
@@ -161,7 +167,7 @@ fn run_on<P: Scriptable>(
 }
 
 fn next_node(args: &mut ArgumentConsumer<'_>) -> Fallible<u16> {
-    node_of(&args.next_pos().ok_or("which node?")?.value)
+    node_of(args.next_pos().ok_or("which node?")?)
 }
 
 fn node_of(text: &str) -> Fallible<u16> {
@@ -183,20 +189,20 @@ fn lie<P: Scriptable>(
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<()> {
     let byzantine = next_node(args)?;
-    let says = match args.next_pos().ok_or("which lie?")?.value.as_str() {
+    let says = match args.next_pos().ok_or("which lie?")? {
         "contrary" => LieKind::Contrary,
         "value" => LieKind::Value,
         "denial" => LieKind::Denial,
         other => return Err(format!("no lie is called {other}").into()),
     };
-    let to = args.lookup("to").map(|argument| node_of(&argument.value)).transpose()?;
-    let kind = args.lookup("kind").map(|argument| argument.value.clone());
-    let with = args.lookup("with").map(|argument| node_of(&argument.value)).transpose()?;
+    let to = args.take_key("to").map(node_of).transpose()?;
+    let kind = args.take_key("kind");
+    let with = args.take_key("with").map(node_of).transpose()?;
     let all = std::iter::once(byzantine).chain(with).map(Address::Node).collect();
     cluster.lie(&ByzantineSigner::new(Address::Node(byzantine), says, all), |flight| {
         flight.from == byzantine
             && to.is_none_or(|to| to == flight.to)
-            && kind.as_ref().is_none_or(|kind| kind == P::describe(&flight.msg).kind.name)
+            && kind.is_none_or(|kind| kind == P::describe(&flight.msg).kind.name)
     });
     Ok(())
 }
@@ -230,8 +236,8 @@ fn partition<P: Scriptable>(
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<()> {
     let mut side = Vec::new();
-    for argument in args.rest_pos() {
-        side.push(node_of(&argument.value)?);
+    while let Some(node) = args.next_pos() {
+        side.push(node_of(node)?);
     }
     let others = (1..=cluster.nodes()).filter(|node| !side.contains(node));
     for other in others.collect::<Vec<_>>() {
@@ -248,15 +254,15 @@ fn take<P: Scriptable>(
     cluster: &mut SteppedCluster<P>,
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<Vec<Flight<P::Msg>>> {
-    let from = args.lookup("from").map(|argument| node_of(&argument.value)).transpose()?;
-    let to = args.lookup("to").map(|argument| node_of(&argument.value)).transpose()?;
-    let kind = args.lookup("kind").map(|argument| argument.value.clone());
-    let mut count = args.lookup_parse("count")?.unwrap_or(usize::MAX);
+    let from = args.take_key("from").map(node_of).transpose()?;
+    let to = args.take_key("to").map(node_of).transpose()?;
+    let kind = args.take_key("kind");
+    let mut count = args.take_key("count").map(str::parse).transpose()?.unwrap_or(usize::MAX);
     let fits = |flight: &mut Flight<P::Msg>| {
         let fits = count > 0
             && from.is_none_or(|from| from == flight.from)
             && to.is_none_or(|to| to == flight.to)
-            && kind.as_ref().is_none_or(|kind| kind == P::describe(&flight.msg).kind.name);
+            && kind.is_none_or(|kind| kind == P::describe(&flight.msg).kind.name);
         count -= usize::from(fits);
         fits
     };
