@@ -244,7 +244,7 @@ fn save_progress(lesson: &str, progress: &LessonProgress) -> CallbackResult<()> 
 /// Lists the entries of the home screen: lessons, built-in scenarios and saved replays.
 fn home_entries() -> Vec<HomeEntry> {
     let folder = files::data_folder();
-    let progress = folder.as_deref().map(progress_file::load_all).unwrap_or_default();
+    let progress = folder.as_deref().map_or_default(progress_file::load_all);
     let mut entries = builtin_content::course(&progress, review::today());
     entries.extend(builtin_content::scenarios());
 

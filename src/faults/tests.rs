@@ -23,7 +23,7 @@ fn every_variant_builds_a_valid_fault_with_a_plan() {
                 assert_eq!(super::class(&spec).digit, class.digit, "{}", variant.name);
                 assert_eq!(check(&spec, 5), Ok(()), "{}", variant.name);
                 let targets_nodes = variant.takes != [TargetKind::Clients];
-                assert_eq!(spec.target(), Some(&target).filter(|_| targets_nodes));
+                assert_eq!(spec.target(), targets_nodes.then_some(&target));
                 assert!(!plan(&spec, 5).steps.is_empty(), "{}", variant.name);
                 let named = spec.to_string().contains(&target.to_string());
                 assert_eq!(named, targets_nodes, "{spec}");

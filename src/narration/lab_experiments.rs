@@ -113,7 +113,7 @@ static EXPERIMENTS: LazyLock<Vec<ProtocolExperiments>> = LazyLock::new(|| {
     let mut all: Vec<ProtocolExperiments> =
         parse::read_ron("experiments", text).unwrap_or_default();
     for experiments in &mut all {
-        let name = protocols::find(&experiments.protocol).map(builtin::steady).unwrap_or_default();
+        let name = protocols::find(&experiments.protocol).map_or_default(builtin::steady);
         experiments.cluster = builtin::find(&name).and_then(|text| read_scenario(&name, text).ok());
     }
     all

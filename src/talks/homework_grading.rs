@@ -282,7 +282,7 @@ fn describe_unmet(expected: &Expectation, verdict: &Verdict) -> String {
     let names = display_names::for_property(verdict.property);
     let guarantee = names.guarantee;
     let violation = names.violation;
-    let at = verdict.at.map(|at| format!(" at {at}")).unwrap_or_default();
+    let at = verdict.at.map_or_default(|at| format!(" at {at}"));
     let is_tolerated_error = verdict.grade == Severity::Deviation;
     let is_liveness = verdict.grade == Severity::Stall;
     let (required, found) = match expected {

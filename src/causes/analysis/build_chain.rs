@@ -124,7 +124,7 @@ impl CauseAnalysis {
             .map(|(request, period)| HarmedRequest {
                 request,
                 period,
-                nodes: attempts.map(|attempts| attempts.nodes(request)).unwrap_or_default(),
+                nodes: attempts.map_or_default(|attempts| attempts.nodes(request)),
                 is_served_at_once: attempts
                     .is_some_and(|attempts| attempts.is_served_at_once(request)),
                 is_local_read: attempts.is_some_and(|attempts| attempts.is_local_read(request)),

@@ -28,7 +28,7 @@ impl Extents {
     pub fn measure(log: &ConditionLog, baseline: Option<&ConditionLog>, period: Period) -> Extents {
         Extents {
             with_faults: total_extents(log, period),
-            without_faults: baseline.map(|rerun| total_extents(rerun, period)).unwrap_or_default(),
+            without_faults: baseline.map_or_default(|rerun| total_extents(rerun, period)),
         }
     }
 

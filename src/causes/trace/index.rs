@@ -166,7 +166,7 @@ impl Index {
 
         // Count the pauses that have not ended as lasting until the last record.
         let last_record = memory.record(EventId(end.0.saturating_sub(1)));
-        let now = last_record.map(|record| record.at).unwrap_or_default();
+        let now = last_record.map_or_default(|record| record.at);
         for pause in std::mem::take(&mut index.paused).into_values() {
             index.note_pause_effect(memory, pause, now);
         }

@@ -292,7 +292,7 @@ impl<'a> Row<'a> {
         current_exercise: Option<&'static str>,
     ) -> Row<'a> {
         let Attempt { exercise, marked } = solution;
-        let name = exercise.map(|name| format!(" `{name}`")).unwrap_or_default();
+        let name = exercise.map_or_default(|name| format!(" `{name}`"));
         let mut sentences = vec![format!("The run solves the exercise{name}.")];
         let violated = &marked.broke;
         if !violated.is_empty() {
@@ -354,8 +354,8 @@ impl<'a> Row<'a> {
     /// Returns the cells in the order of `CSV_COLUMNS`.
     fn cells(&self) -> [String; 5] {
         let marked = self.marked.as_ref();
-        let fault_count = marked.map(|marked| marked.faults.to_string()).unwrap_or_default();
-        let actions = marked.map(|marked| marked.how.join("; ")).unwrap_or_default();
+        let fault_count = marked.map_or_default(|marked| marked.faults.to_string());
+        let actions = marked.map_or_default(|marked| marked.how.join("; "));
         let result = self.sentences.join(" ");
         [&self.submission.name, self.outcome.as_str(), &fault_count, &actions, &result]
             .map(strip_control_chars)

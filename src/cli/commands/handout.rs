@@ -75,7 +75,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let mut deck = talk.lesson_deck();
     let handout = Handout {
         contexts: question_contexts(&talk, deck.as_mut()),
-        solution: deck.map(|deck| deck.solution).unwrap_or_default(),
+        solution: deck.map_or_default(|deck| deck.solution),
         talk: &talk,
         // The homework prints this name in a `faultlab lab --talk` command. If loading changed the
         // name, as it does by making a relative path absolute, print a placeholder instead.

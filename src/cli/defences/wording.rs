@@ -114,7 +114,7 @@ pub(super) fn describe_work(switch: Switch, activity: Option<&Activity>) -> Opti
 
 /// Like `describe_work`, but after a colon. Empty if there is nothing to say.
 fn work_clause(switch: Switch, activity: Option<&Activity>) -> String {
-    describe_work(switch, activity).map(|work| format!(": {work}")).unwrap_or_default()
+    describe_work(switch, activity).map_or_default(|work| format!(": {work}"))
 }
 
 fn describe_activity(switch: Switch, activity: &Activity) -> Option<String> {

@@ -14,7 +14,7 @@ use super::{decode_email_text, name_detection};
 use crate::lab::replay::token::{VERSION, is_token_char};
 
 /// Candidate column separators, in order of preference.
-const SEPARATORS: [u8; 4] = [b'\t', b';', b'|', b','];
+const SEPARATORS: [u8; 4] = *b"\t;|,";
 /// Minimum length of a random-looking word that is treated as a replay token with its prefix
 /// missing.
 const FRAGMENT_CHARS_MIN: usize = 40;

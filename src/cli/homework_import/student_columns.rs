@@ -62,7 +62,7 @@ impl NameSource {
 impl StudentColumns {
     /// Takes the name and ID columns from the header, and infers any missing ones from `rows`.
     pub fn new(rows: &[&Row], header: Option<&Row>) -> StudentColumns {
-        let mut columns = header.map(StudentColumns::from_header).unwrap_or_default();
+        let mut columns = header.map_or_default(StudentColumns::from_header);
         let sample = Sample { rows, header };
 
         // If the known headings give no name, try a heading that mentions `name`. If that gives

@@ -60,8 +60,7 @@ pub fn report(incident: &'static Incident, session: &Session) -> String {
 fn headline(run: &IncidentRun) -> String {
     let incident = run.incident;
     // The state, such as `RECOVERED`, is the first of the headlines whose condition holds.
-    let state =
-        run.case(&incident.headlines).map(|case| run.fill_template(&case.says)).unwrap_or_default();
+    let state = run.case(&incident.headlines).map_or_default(|case| run.fill_template(&case.says));
     let time = incident.clock.label_at(run.current_sample());
     let figures = incident
         .figures

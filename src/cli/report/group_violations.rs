@@ -254,7 +254,7 @@ impl<'a> ViolationGroup<'a> {
 
     /// Returns the faults behind the worst violation.
     pub fn main_faults(&self) -> BTreeSet<FaultId> {
-        self.chains.first().map(|chain| faults(chain)).unwrap_or_default()
+        self.chains.first().map_or_default(|chain| faults(chain))
     }
 
     /// Returns whether reruns confirmed a cause of the worst violation: a fault that is necessary

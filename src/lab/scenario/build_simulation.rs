@@ -544,7 +544,7 @@ fn node_locations(scenario: &Scenario) -> Vec<NodeLocation> {
                 .collect()
         }
         TopologySpec::Places(places) => {
-            indices.map(|index| places.get(index).map(location).unwrap_or_default()).collect()
+            indices.map(|index| places.get(index).map_or_default(location)).collect()
         }
     }
 }

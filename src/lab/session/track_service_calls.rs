@@ -349,16 +349,13 @@ impl CallMeter {
     /// Returns statistics on the recent calls between two services, given as caller and callee
     /// indices. `timeout` is the caller's timeout.
     pub(crate) fn edge(&self, edge: (usize, usize), now: Instant, timeout: Span) -> CallStats {
-        self.edges.get(&edge).map(|history| history.recent(now, timeout)).unwrap_or_default()
+        self.edges.get(&edge).map_or_default(|history| history.recent(now, timeout))
     }
 
     /// Returns statistics on the recent requests of a traffic source (a group of clients). Every
     /// failed request counts as an error, whatever the cause.
     pub(crate) fn source(&self, source: usize, now: Instant) -> CallStats {
-        self.sources
-            .get(&source)
-            .map(|history| history.recent(now, Span::LONGEST))
-            .unwrap_or_default()
+        self.sources.get(&source).map_or_default(|history| history.recent(now, Span::LONGEST))
     }
 
     pub(crate) fn instance(&self, who: Address) -> Instance {

@@ -127,7 +127,7 @@ impl Arrival<'_> {
                 english::count(reported, "accepted slot")
             ),
             R::Accepts { ballot, slot } => {
-                let slot = slot.map(|slot| format!(" for slot {slot}")).unwrap_or_default();
+                let slot = slot.map_or_default(|slot| format!(" for slot {slot}"));
                 format!("accepts {}{slot} in ballot {ballot}", carried_or("the value"))
             }
             R::Learns { slot: None } => {

@@ -121,7 +121,7 @@ fn effect_importance(effect: &Record, trigger: &Record) -> Option<Importance> {
 }
 
 fn describe_step(session: &Session, step: &Record, since: EventId) -> Option<String> {
-    let node = step.who.map(|node| node.to_string()).unwrap_or_default();
+    let node = step.who.map_or_default(|node| node.to_string());
     match &step.what {
         EventKind::Withheld { from, detail: message, why } => {
             let name = message_label::name(message);

@@ -77,10 +77,9 @@ fn is_successful_write(record: &Record) -> bool {
 
 /// Describes the two responses from `conflicting_successes`.
 pub(crate) fn describe_successes([first, second]: [&Record; 2], values: &ValueNames) -> String {
-    let client = |record: &Record| record.who.map(|client| client.to_string()).unwrap_or_default();
-    let value = |record: &Record| {
-        finding_facts::value(record).map(|value| values.name(value)).unwrap_or_default()
-    };
+    let client = |record: &Record| record.who.map_or_default(|client| client.to_string());
+    let value =
+        |record: &Record| finding_facts::value(record).map_or_default(|value| values.name(value));
     format!(
         "{} is told that {} was chosen, and {} that {} was",
         client(first),

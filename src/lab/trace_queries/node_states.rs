@@ -170,13 +170,13 @@ impl StateHistory {
     /// Returns a node's state immediately after a record.
     pub(crate) fn after(&self, node: Address, id: EventId) -> NodeState {
         let latest = self.changes_of(node).iter().rfind(|(changed, _)| *changed <= id);
-        latest.map(|(_, state)| *state).unwrap_or_default()
+        latest.map_or_default(|(_, state)| *state)
     }
 
     /// Returns a node's state immediately before a record.
     pub(crate) fn before(&self, node: Address, id: EventId) -> NodeState {
         let latest = self.changes_of(node).iter().rfind(|(changed, _)| *changed < id);
-        latest.map(|(_, state)| *state).unwrap_or_default()
+        latest.map_or_default(|(_, state)| *state)
     }
 
     /// Returns the latest state other than running that a node has had since a record.
@@ -298,7 +298,7 @@ impl StateHistory {
     }
 
     fn last(&self, node: Address) -> NodeState {
-        self.changes_of(node).last().map(|(_, state)| *state).unwrap_or_default()
+        self.changes_of(node).last().map_or_default(|(_, state)| *state)
     }
 
     fn changes_of(&self, node: Address) -> &[(EventId, NodeState)] {

@@ -124,7 +124,7 @@ pub(super) fn detection(session: &Session, subject: Address) -> Option<Detection
 }
 
 fn duration_line(id: &str, label: &str, span: Option<Span>) -> Line {
-    let text = span.map(durations::span).unwrap_or_default();
+    let text = span.map_or_default(durations::span);
     Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), DURATION_WIDTH) }
 }
 

@@ -398,9 +398,8 @@ impl Cursor {
             let has_slide =
                 !matches!(subject, Subject::Line(Sentence::StopClock | Sentence::Settle));
             if has_slide {
-                let caption = ScriptLine::from_input(&next.input)
-                    .map(|cue| self.caption(&cue))
-                    .unwrap_or_default();
+                let caption =
+                    ScriptLine::from_input(&next.input).map_or_default(|cue| self.caption(&cue));
                 return Some(self.finish_action(subject, caption, Vec::new()));
             }
         }

@@ -183,7 +183,7 @@ impl Forecast {
         });
         let mut messages = match win {
             Some(win) => self.votes_up_to_win(votes, &win),
-            None => self.bursts(&votes).first().copied().map(without_repeats).unwrap_or_default(),
+            None => self.bursts(&votes).first().copied().map_or_default(without_repeats),
         };
 
         // The heartbeats that are lost, or the lease that is refused, show why there is a wait.

@@ -398,7 +398,7 @@ impl GroundTruth {
     fn record_affected_nodes(&mut self, fault: FaultId, primitive: &FaultPrimitive) {
         let affected = self.affected_nodes.entry(fault).or_default();
         let (targets, receivers) = primitive.groups();
-        let groups = [targets.members(), receivers.map(NodeSelector::members).unwrap_or_default()];
+        let groups = [targets.members(), receivers.map_or_default(NodeSelector::members)];
 
         // Record none if a monitor is involved: a cut link between a monitor and a node, for
         // example, impairs only the monitor's view.

@@ -131,8 +131,8 @@ fn followed_quorums(moment: &Moment<'_>, store: &QuorumStore) -> Option<Quorums>
     let key = op.key();
     // There is no progress until the request has reached its coordinator.
     let progress = Progress::of(moment, store, record);
-    let progress_caption = progress.as_ref().map(describe_progress).unwrap_or_default();
-    let members = progress.map(|progress| progress.members).unwrap_or_default();
+    let progress_caption = progress.as_ref().map_or_default(describe_progress);
+    let members = progress.map_or_default(|progress| progress.members);
     let followed = Quorums { key, topic: moment.topic(), progress_caption, ..Quorums::default() };
     if matches!(op, Op::Write { .. }) {
         return Some(Quorums { writers: members, ..followed });

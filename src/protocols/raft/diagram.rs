@@ -143,7 +143,7 @@ fn columns(first_shown: u64, has_values: bool) -> Vec<Column> {
 
 fn legend(last_index: u64, has_values: bool, quorum: Option<u16>) -> String {
     if last_index == 0 {
-        quorum.map(|quorum| format!("A candidate needs {quorum} votes.")).unwrap_or_default()
+        quorum.map_or_default(|quorum| format!("A candidate needs {quorum} votes."))
     } else if has_values {
         "An entry shows its term and value. ■ is known to be committed.".to_owned()
     } else {

@@ -120,7 +120,7 @@ impl<'a> Cluster<'a> {
     /// Lists the block of each vote in a validator's last round, and then its locked block.
     fn voted_and_locked_blocks(&self, node: u16) -> impl Iterator<Item = BlockId> {
         let state = self.states.state(node);
-        let votes = last_round(state, self.height).map(|round| round.votes).unwrap_or_default();
+        let votes = last_round(state, self.height).map_or_default(|round| round.votes);
         let locked_block = state.locked().map(|(_, block)| block);
         votes.into_iter().filter_map(|vote| vote.value().block).chain(locked_block)
     }

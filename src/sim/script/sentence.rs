@@ -242,7 +242,7 @@ impl fmt::Display for Pattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let from = format_endpoint(self.from);
         let to = format_endpoint(self.to);
-        let rank = self.rank.map(|rank| format!("#{rank} ")).unwrap_or_default();
+        let rank = self.rank.map_or_default(|rank| format!("#{rank} "));
         write!(f, "{rank}{} {from} -> {to}", self.name)
     }
 }

@@ -108,5 +108,5 @@ fn is_right(outcome: &Player) -> bool {
 
 /// Returns the lesson's feedback on a choice, in plain text.
 fn reply(outcome: &Player) -> String {
-    outcome.reply().map(|reply| reply.phrase.plain()).unwrap_or_default()
+    outcome.reply().map_or_default(|reply| reply.phrase.plain())
 }

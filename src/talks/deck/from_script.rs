@@ -150,8 +150,8 @@ fn describe_messages(pattern: &Pattern) -> String {
     } else {
         format!("The {} message", pattern.name)
     };
-    let from = pattern.from.map(|sender| format!(" from {sender}")).unwrap_or_default();
-    let to = pattern.to.map(|receiver| format!(" to {receiver}")).unwrap_or_default();
+    let from = pattern.from.map_or_default(|sender| format!(" from {sender}"));
+    let to = pattern.to.map_or_default(|receiver| format!(" to {receiver}"));
     format!("{name}{from}{to}")
 }
 

@@ -281,7 +281,7 @@ impl State {
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
         // Remember which failure classes the user has already tried.
-        lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
+        lab.earlier_classes = self.lab.as_deref().map_or_default(Lab::injected_classes);
 
         // A restart keeps the homework.
         if lab.homework.is_none()
@@ -306,7 +306,7 @@ impl State {
     /// Gives the theme the node names of the new run, and drops the layout and search data cached
     /// for the previous one.
     pub(super) fn after_run_changed(&mut self) {
-        let names = self.scenario().map(Names::of).unwrap_or_default();
+        let names = self.scenario().map_or_default(Names::of);
         self.theme = self.theme.clone().with_names(names);
         self.drawn = Drawn::default();
         self.app_mut().settings = None;
@@ -388,7 +388,7 @@ impl State {
         let Some(theme) = resolve_theme(&self.options, name) else {
             return self.say(format!("There is no theme `{name}`."));
         };
-        self.theme = theme.with_names(self.scenario().map(Names::of).unwrap_or_default());
+        self.theme = theme.with_names(self.scenario().map_or_default(Names::of));
 
         let Some(save_theme) = self.app().keep_theme else { return };
         // A talk's theme is chosen for the room and is not saved. A talk ignores the saved theme.

@@ -397,7 +397,7 @@ fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
     // The talk's caption must fit between the one-column margins on each side of the screen.
     let (screen_width, _) = SCREEN;
     let width = usize::from(screen_width) - 2;
-    let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
+    let rows = shown.card.as_ref().map_or_default(|card| card.rows(width));
     let lines: Vec<String> =
         rows.into_iter().map(|spans| spans.into_iter().map(|(_, text)| text).collect()).collect();
 

@@ -50,7 +50,7 @@ const REPLY_GAP_MAX: u16 = 1;
 
 pub(super) fn title(screen: &LessonScreen) -> String {
     let index = LESSONS[..COURSE].iter().position(|(name, _)| *name == screen.name);
-    let number = index.map(|index| format!("{}  ", index + 1)).unwrap_or_default();
+    let number = index.map_or_default(|index| format!("{}  ", index + 1));
     let suffix = if screen.is_in_retry() { ": retry" } else { "" };
     format!("{number}{}{suffix}", screen.player.lesson.title)
 }
@@ -122,7 +122,7 @@ impl Layout<'_> {
         let lesson = &self.screen.player.lesson;
         let puzzle = lesson.puzzle.as_ref().or(lesson.question.as_ref());
         // Prefix a label, so that the learner does not take the puzzle for the picture's caption.
-        let text = puzzle.map(|puzzle| format!("Puzzle: {puzzle}")).unwrap_or_default();
+        let text = puzzle.map_or_default(|puzzle| format!("Puzzle: {puzzle}"));
         let mut rows = spans::paragraph(StyleRole::Accent, &text, self.width().into());
         if self.is_tall() && !rows.is_empty() {
             rows.push(Spans::new());

@@ -257,13 +257,9 @@ fn describe_measurement(measurement: &Measurement) -> Option<String> {
 
 /// Says what was measured for a missed SLO, and what was required.
 fn describe_missed_slo(result: &ObjectiveResult) -> String {
-    let within =
-        result.within.map(|bound| format!(" within {}", format_exact(bound))).unwrap_or_default();
-    let window = result
-        .window
-        .as_ref()
-        .map(|window| service_levels::window(window) + ", ")
-        .unwrap_or_default();
+    let within = result.within.map_or_default(|bound| format!(" within {}", format_exact(bound)));
+    let window =
+        result.window.as_ref().map_or_default(|window| service_levels::window(window) + ", ");
     let measured = service_levels::measured(result);
     let limit = service_levels::limit(result);
     let whose =

@@ -300,8 +300,7 @@ fn reference<'a>() -> Vec<Entry<'a>> {
 fn protocols<'a>() -> impl Iterator<Item = Entry<'a>> {
     builtin::clusters().map(|protocol| {
         let failure_model = ProtocolExperiments::find(protocol.name)
-            .map(ProtocolExperiments::failure_model)
-            .unwrap_or_default();
+            .map_or_default(ProtocolExperiments::failure_model);
         let about = format!("{}. {failure_model}", english::capitalised(protocol.title));
         Entry::new(
             Page::Protocols,

@@ -74,7 +74,7 @@ fn describe_unmet(condition: &Predicate) -> String {
 
 /// Says what the fault did, which condition of the goal it missed, and the first hint.
 fn reply_to_miss(task: &Task, attempt: &Attempt) -> Block {
-    let unmet = attempt.unmet.as_ref().map(describe_unmet).unwrap_or_default();
+    let unmet = attempt.unmet.as_ref().map_or_default(describe_unmet);
     let first_hint = task.hints.first().map_or("", String::as_str);
     let text = format!("{} {unmet} {first_hint}", attempt.effect);
     Block::Reply { to: Reply::Wrong, misconception: None, text: text.trim().to_owned() }

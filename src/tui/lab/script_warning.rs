@@ -55,7 +55,7 @@ impl Lab {
         let misses: Vec<_> =
             if is_settled { director.idle_lines().collect() } else { director.misses.clone() };
 
-        let idle_in_this_run = self.session.director().map(idle_sentences).unwrap_or_default();
+        let idle_in_this_run = self.session.director().map_or_default(idle_sentences);
         let acts_in_this_run = |line: usize| {
             sentence_of_line(director, line)
                 .is_some_and(|sentence| !idle_in_this_run.contains(&sentence))

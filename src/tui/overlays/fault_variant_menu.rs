@@ -299,7 +299,7 @@ fn border(
     width: usize,
 ) -> Block<'static> {
     let classes = english::list(action::classes(digit).map(Class::title), "or");
-    let target = target.map(|target| format!("{target} ")).unwrap_or_default();
+    let target = target.map_or_default(|target| format!("{target} "));
     let questions = [
         format!(" Which {classes} fault do you want to inject? {target}"),
         format!(" Inject which {classes} fault? {target}"),

@@ -65,7 +65,7 @@ impl ProtocolMenu {
 
     /// Starts the new run, or goes on to the question about the faults.
     fn choose_protocol(&mut self, protocol: usize, lab: Option<&Lab>) -> Vec<Request> {
-        let faults = lab.map(transferable_faults).unwrap_or_default();
+        let faults = lab.map_or_default(transferable_faults);
         if faults.is_empty() {
             return replace_run(lab, protocol, &[], Request::Run);
         }
@@ -84,7 +84,7 @@ impl ProtocolMenu {
 
 /// Starts the new run, with or without the faults of the current one.
 fn answer_about_faults(protocol: usize, keeps_faults: bool, lab: Option<&Lab>) -> Vec<Request> {
-    let faults = lab.map(transferable_faults).unwrap_or_default();
+    let faults = lab.map_or_default(transferable_faults);
     // `Run` asks before it discards an unsaved run, and `RunAsAgreed` does not. By answering the
     // question about the faults, the user has agreed to replace the run, but not to lose a script.
     let open = if has_script(lab) { Request::Run } else { Request::RunAsAgreed };

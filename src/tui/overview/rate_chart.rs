@@ -40,7 +40,7 @@ pub(crate) fn draw(chart: &Chart, area: Rect, canvas: &mut Canvas<'_>) -> Vec<Ba
         let bars_end = draw_bars(chart, counts, bars, canvas);
 
         let y = bars.bottom() - 1;
-        let latest = chart.latest(counts).map(|rate| format!("{rate}/s")).unwrap_or_default();
+        let latest = chart.latest(counts).map_or_default(|rate| format!("{rate}/s"));
         let rate = Rect::new(bars_end + 1, y, latest.len() as u16, 1);
         canvas.put(rate.x, y, &latest, StyleRole::Text);
         canvas.put(area.x, y, name, StyleRole::Title);

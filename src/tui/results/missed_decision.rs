@@ -53,6 +53,6 @@ impl MissedDecision {
 
     /// Returns the page as plain text, for a screen reader.
     pub fn aloud(&self) -> String {
-        self.lab.exercise().map(|lesson| lesson.page.plain()).unwrap_or_default()
+        self.lab.exercise().map_or_default(|lesson| lesson.page.plain())
     }
 }

@@ -232,7 +232,7 @@ fn failed_request_details(counts: Counts) -> Vec<String> {
 fn slow_request_details(requests: &Requests) -> Vec<String> {
     let slow = requests.counts.slow;
     let overdue = requests.overdue;
-    let slo = requests.slo.map(format_exact).unwrap_or_default();
+    let slo = requests.slo.map_or_default(format_exact);
     if slow == 0 {
         vec![
             format!("{} waiting for over {slo}", english::count(overdue, "request")),

@@ -156,7 +156,7 @@ fn navigation_restores_the_step_after_experiments() {
     press(&mut state, &[KeyCode::Char('b')]);
     assert!(look(&state, stop).text().trim().is_empty(), "the screen is blank");
     press(&mut state, &[KeyCode::Char('b')]);
-    assert!(look(&state, stop) == there);
+    assert_eq!(look(&state, stop), there);
 }
 
 #[test]

@@ -116,7 +116,7 @@ fn variants_play_side_by_side_and_hide_their_headlines_at_a_question() {
         beside: [(name: "unharmed", does: [], shows: "OUTAGE")]"#;
     let talk = read_talk("t", &talk_with_one_step("mesh-steady", fields)).unwrap();
     let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
-    assert!(give(&talk, KeyTiming::Patient(33_000), |_, _| {}) == shown);
+    assert_eq!(give(&talk, KeyTiming::Patient(33_000), |_, _| {}), shown);
     let [asking, result] = [shown[1].text(), shown[2].text()];
     assert!(asking.contains("│unharmed") && !asking.contains("No request has failed"), "{asking}");
     assert!(result.contains("│unharmed") && result.contains("No request has failed"), "{result}");

@@ -42,7 +42,7 @@ fn manual_run() -> State {
 }
 
 fn commands(state: &State) -> Vec<(Instant, RunCommand)> {
-    state.lab.as_ref().map(|lab| lab.session().commands().to_vec()).unwrap_or_default()
+    state.lab.as_ref().map_or_default(|lab| lab.session().commands().to_vec())
 }
 
 fn asks(state: &State) -> bool {

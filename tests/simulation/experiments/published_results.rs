@@ -3,8 +3,6 @@
 //! The tests use a fixed seed and fewer trials than the command's default, so the results are
 //! deterministic. The tolerances allow for changes that only alter the random sequence.
 
-#![expect(clippy::float_cmp, reason = "what is compared are counts: whole numbers")]
-
 use faultlab::experiments::{EXPERIMENTS, Outcome, Row, find};
 
 use crate::share::share;

@@ -100,7 +100,7 @@ impl Case {
     fn fault_lines(&self) -> String {
         let mut lines = String::new();
         for (number, Planned { at, until, text, .. }) in (1..).zip(&self.faults) {
-            let until = until.map(|until| format!("until: \"{until}ms\", ")).unwrap_or_default();
+            let until = until.map_or_default(|until| format!("until: \"{until}ms\", "));
             writeln!(lines, "        (id: \"f{number}\", at: \"{at}ms\", {until}fault: {text}),")
                 .expect("a string can grow");
         }

@@ -154,7 +154,7 @@ fn broken_verdict(oracles: &OracleSet, cluster: &Cluster, now: Instant) -> Optio
             _ => verdict.first.as_ref().is_some_and(|first| is_forbidden(first, cluster)),
         };
         if is_broken {
-            let detail = verdict.first.map(|first| first.text).unwrap_or_default();
+            let detail = verdict.first.map_or_default(|first| first.text);
             return Some(Failure { claim: Claim::Property(verdict.property), detail });
         }
     }

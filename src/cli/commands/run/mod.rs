@@ -242,7 +242,7 @@ pub(super) fn print_warnings(argument: &str, settings: &[String], run_source: &R
     let RunSource::Scenario(_, overridden) = run_source else { return };
     let text = resolve_run_argument::scenario_text(argument).unwrap_or_default();
     let file_warnings =
-        read_scenario(argument, &text).map(|written| warnings(&written, &text)).unwrap_or_default();
+        read_scenario(argument, &text).map_or_default(|written| warnings(&written, &text));
 
     // `warnings` reports an ineffective `idempotency: true` only if it appears in the text that it
     // is given. A value from `--set` is not in the scenario file. In that case, pass the overridden

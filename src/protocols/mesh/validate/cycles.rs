@@ -173,7 +173,7 @@ fn traffic_dies_out(graph: &CallGraph, start: usize) -> bool {
 
 fn cycle_error(spec: &MeshSpec, cycle: &Cycle, kind: Option<&str>) -> InvalidGraph {
     let names = cycle.services.iter().map(|&service| spec.parts.name_at(service)).join(" → ");
-    let for_kind = kind.map(|kind| format!(" for `{kind}` requests")).unwrap_or_default();
+    let for_kind = kind.map_or_default(|kind| format!(" for `{kind}` requests"));
     invalid(
         &[Field("needs"), Entry(cycle.first_dependency)],
         format!("the dependencies form a cycle{for_kind}: {names}"),

@@ -51,7 +51,7 @@ fn open_lab(state: &mut State) {
 
 /// Like `open_lab`. If the slide has several runs, opens the first with more than one node.
 pub(crate) fn open_cluster(state: &mut State) {
-    let runs = state.presenter().map(Presenter::runs_if_several).unwrap_or_default();
+    let runs = state.presenter().map_or_default(Presenter::runs_if_several);
     let first_cluster = runs.iter().position(|(_, session)| session.scenario().nodes > 1);
     open_lab(state);
     open_run_of_slide(state, first_cluster.unwrap_or(0));

@@ -131,8 +131,7 @@ fn check_labels(run: &Run<'_>) -> usize {
             && topic.is_some_and(|it| is_about(session, &path, it));
         let names = session
             .message_name(path.sent)
-            .map(|label| [label.full, label.short])
-            .unwrap_or_default()
+            .map_or_default(|label| [label.full, label.short])
             .join(" ");
         for word in words(&names) {
             let label = (

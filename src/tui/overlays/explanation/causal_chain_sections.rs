@@ -191,7 +191,7 @@ impl AssessedError {
     fn of(run: &Assessment<'_>) -> Option<AssessedError> {
         let assessment_text::Description { name, title, details } =
             assessment_text::error(run, run.error()?);
-        let detail = details.first().map(|detail| format!(" ({detail})")).unwrap_or_default();
+        let detail = details.first().map_or_default(|detail| format!(" ({detail})"));
         Some(AssessedError { name, description: format!("{title}{detail}") })
     }
 }
@@ -244,7 +244,7 @@ fn assessed_failure(
     let description = assessment_text::failure(run, failure, &whole_run);
     let state =
         if failure.is_over { format!(", {}", assessment_text::OVER) } else { String::new() };
-    let size = description.details.first().map(|size| format!(": {size}")).unwrap_or_default();
+    let size = description.details.first().map_or_default(|size| format!(": {size}"));
     let heading = format!("{}{state}{size}", description.name);
 
     let mut events = Vec::new();

@@ -34,7 +34,7 @@ struct Item {
 /// Returns the row in at most `room` columns. The oldest items are dropped first.
 pub(super) fn line(summary: &RunSummary<'_>, room: usize) -> Spans {
     let now = summary.scene().now;
-    let mut items = summary.shot().map(|shot| items_so_far(shot, now)).unwrap_or_default();
+    let mut items = summary.shot().map_or_default(|shot| items_so_far(shot, now));
     if let Some(text) = describe_wait(summary) {
         items.push(Item { text, sent_at: None });
     }

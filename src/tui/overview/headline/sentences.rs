@@ -103,7 +103,7 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
             None => String::new(),
         },
         Symptom::ServiceLevels => {
-            assessment.levels.as_ref().map(service_graph::worst_impact).unwrap_or_default()
+            assessment.levels.as_ref().map_or_default(service_graph::worst_impact)
         }
         Symptom::ServedAgain => {
             let mut client_groups = assessment.flow.iter().flat_map(|flow| flow.visits.values());

@@ -11,7 +11,7 @@ use crate::tui::overview::summary::RunSummary;
 /// Returns a sentence about the first SLO that the run has missed, or an empty string.
 pub(super) fn missed_slo(assessment: &Assessment<'_>) -> String {
     let missed = assessment.levels.as_ref().and_then(Levels::first_missed_slo);
-    missed.map(|slo| format!("{}.", text::describe_objective(slo))).unwrap_or_default()
+    missed.map_or_default(|slo| format!("{}.", text::describe_objective(slo)))
 }
 
 /// Returns a sentence about which requests are failing during an outage. It names the

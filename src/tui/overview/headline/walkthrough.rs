@@ -116,7 +116,7 @@ fn verdict_sentences<'a>(
 
     let fails_without_fault = summary.subject.fails_without_fault;
     let remark = wording::remark(&summary.assessment, walkthrough, verdict, fails_without_fault);
-    [sentence, remark.map(|remark| english::sentence(&remark)).unwrap_or_default()]
+    [sentence, remark.map_or_default(|remark| english::sentence(&remark))]
 }
 
 /// Returns the verdict as a headline, if it is due and has another word than the `usual` one. This

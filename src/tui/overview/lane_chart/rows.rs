@@ -154,7 +154,7 @@ fn fit_into(mut rows: Vec<Row>, height: usize) -> Vec<Row> {
 /// Returns the wordings of a shared row's note, longest first. They drop the `overflow` lanes one
 /// by one before they drop the row's own note.
 fn shared_notes(row: &Row, overflow: &[Row]) -> Vec<String> {
-    let prefix = row.notes.first().map(|note| format!("{note} ")).unwrap_or_default();
+    let prefix = row.notes.first().map_or_default(|note| format!("{note} "));
     let mut notes = Vec::new();
     for listed_count in (1..=overflow.len()).rev() {
         let listed = overflow[..listed_count].iter().map(|other| &other.list_entry).join(", ");

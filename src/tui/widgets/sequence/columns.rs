@@ -291,12 +291,12 @@ fn name_and_short_epoch(lifeline: &Lifeline) -> String {
 }
 
 fn epoch(lifeline: &Lifeline) -> String {
-    lifeline.epoch.map(|(word, number)| format!("{word} {number}")).unwrap_or_default()
+    lifeline.epoch.map_or_default(|(word, number)| format!("{word} {number}"))
 }
 
 /// Abbreviates the epoch as narrow arrows do: `t2`.
 fn short_epoch(lifeline: &Lifeline) -> String {
-    lifeline.epoch.map(|(word, number)| format!("{word:.1}{number}")).unwrap_or_default()
+    lifeline.epoch.map_or_default(|(word, number)| format!("{word:.1}{number}"))
 }
 
 /// Returns the first column of text that is centred on `x`, as far as `area` allows.

@@ -38,7 +38,7 @@ impl<P: Scriptable> goldenscript::Runner for Script<P> {
             run_on(cluster, &command.name, &mut args)?;
         }
         args.reject_next()?;
-        let text = self.cluster.as_mut().map(SteppedCluster::take_text).unwrap_or_default();
+        let text = self.cluster.as_mut().map_or_default(SteppedCluster::take_text);
         if context.silent && text.contains("VIOLATED") {
             return Err(format!("a silent command breaks an invariant:\n{text}").into());
         }

@@ -177,7 +177,7 @@ impl Step<'_> {
 
     /// Restores the stored role, and starts the timers of each feature.
     pub(super) fn boot_recovery(&mut self, is_restart: bool, disk: Option<&DiskContents>) {
-        let role = disk.map(|disk| disk.role).unwrap_or_default();
+        let role = disk.map_or_default(|disk| disk.role);
         self.schedule_action();
         self.boot_lease(is_restart);
         self.boot_replication(role.failover, role.position);

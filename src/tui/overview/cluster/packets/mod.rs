@@ -106,7 +106,7 @@ impl Traffic {
             return traffic;
         }
 
-        let mut probe = probed.map(|node| last_probe(frame, node)).unwrap_or_default();
+        let mut probe = probed.map_or_default(|node| last_probe(frame, node));
         if budget.is_small() && probe.len() > 1 {
             // Keep only the response, which implies that the probe arrived.
             probe.remove(0);
