@@ -275,6 +275,14 @@ pub(super) fn accepted_fields<T: DeserializeOwned>(text: &str) -> Option<Accepte
     }
 }
 
+/// If parsing `text` fails on a field that is given twice, returns the main name of that field.
+pub(super) fn repeated_field<T: DeserializeOwned>(text: &str) -> Option<&'static str> {
+    match options().from_str::<T>(text).err()?.code {
+        ron::Error::DuplicateStructField { field, .. } => Some(field),
+        _ => None,
+    }
+}
+
 /// Reports that the top-level `Scenario` lacks a required field.
 pub(super) fn missing_field_report(name: &str, text: &str, field: &'static str) -> Report {
     let outer = Some("Scenario".to_owned());

@@ -404,6 +404,23 @@ mod tests {
     }
 
     #[test]
+    fn a_path_takes_the_aliases_of_a_file() {
+        let mesh = set(&read("mesh-pool"), "api.db.budget = 5%, api.db.breaker.failures = 2");
+        let mesh = mesh.expect("both are there");
+        for (alias, name, value) in [
+            ("slo.all.availability", "slo.all.success", "90%"),
+            ("slo.all.Success-Rate", "slo.all.success", "90%"),
+            ("slo.all.recovery_time", "slo.all.recovery", "9s"),
+            ("api.db.retry_budget", "api.db.budget", "20%"),
+            ("api.db.circuit_breaker.failures", "api.db.breaker.failures", "7"),
+        ] {
+            let expected = set(&mesh, &format!("{name} = {value}")).expect("it is a field");
+            assert_ne!(expected, mesh, "{name}");
+            assert_eq!(set(&mesh, &format!("{alias} = {value}")), Ok(expected), "{alias}");
+        }
+    }
+
+    #[test]
     fn errors_list_valid_names_and_suggest_the_closest() {
         let mesh = read("mesh-pool");
         for (wrong, says) in [

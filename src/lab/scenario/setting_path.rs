@@ -164,12 +164,26 @@ impl<'a> TokenizedScenario<'a> {
         let found = in_search_order()
             .find(|field| is_name_of(name, &field.name))
             .or_else(|| in_search_order().find(|field| is_alias_of(name, &field.name)));
-        match found {
-            Some(field) => Ok(field.value),
-            None => {
-                Err(self.unknown_setting(at, name, &names(&candidates), &names(&protocol_fields)))
-            }
+        if let Some(field) = found {
+            return Ok(field.value);
         }
+        if at != ROOT
+            && let Some(value) = self.field_with_alias(at, name)
+        {
+            return Ok(value);
+        }
+        Err(self.unknown_setting(at, name, &names(&candidates), &names(&protocol_fields)))
+    }
+
+    /// Finds the field of the struct at token `at` that a file may also call `alias`, as it may call
+    /// `success` `availability`. The parser names that field if the struct has both names.
+    fn field_with_alias(&self, at: usize, alias: &str) -> Option<usize> {
+        let accepted = self.accepted_fields(at)?;
+        let alias = accepted.names.iter().find(|field| is_name_of(alias, field))?;
+        let fields = self.fields(at);
+        let (before, after) = self.text.split_at(self.range(fields.last()?.value).end);
+        let name = parse::repeated_field::<Scenario>(&format!("{before}, {alias}: 0{after}"))?;
+        self.field(at, name)
     }
 
     /// Describes a name that is not among the `candidates` of the value at token `at`.
