@@ -34,6 +34,7 @@ const READ_BYTES_MAX: usize = 1 << 25;
 const NO_NAME: &str = "NoSuchName";
 
 /// A token of the RON text, or the gap (whitespace and comments) between two tokens.
+#[derive(Clone)]
 struct Piece<'a> {
     /// The kind of token, or `None` if this piece is the whitespace and comments between two
     /// tokens.
@@ -53,6 +54,7 @@ impl Piece<'_> {
 }
 
 /// A file split into tokens and gaps, each of which can be corrected individually.
+#[derive(Clone)]
 pub(super) struct LenientParser<'a> {
     text: &'a str,
     /// Gaps and tokens alternate, so adjacent tokens are two indices apart. A gap may be empty.
@@ -114,13 +116,12 @@ impl LenientParser<'_> {
                 return Err(diagnostic);
             }
             let correction = self.correction(site.piece, &error);
-            let Some(correction) = correction.or_else(|| self.absent_value::<T>(site.piece)) else {
-                return Err(self.diagnose(&site, &error));
-            };
+            let correction = correction.or_else(|| self.absent_value::<T>(site.piece));
             // Parsing the same text again would only repeat the error.
-            if correction.iter().any(|new| self.pieces[new.piece].corrected == new.text) {
-                return Err(self.diagnose(&site, &error));
-            }
+            let Some(correction) = correction.filter(|correction| self.is_new(correction)) else {
+                let refusal = self.refusal_in_quotes::<T>(site.piece, &error);
+                return Err(refusal.unwrap_or_else(|| self.diagnose(&site, &error)));
+            };
 
             if bytes_left == 0 {
                 return Err(self.too_many_errors(correction[0].piece, &correction[0].text));
@@ -131,14 +132,27 @@ impl LenientParser<'_> {
         }
     }
 
+    /// Returns whether a correction changes each token that it replaces.
+    fn is_new(&self, correction: &[Replacement]) -> bool {
+        correction.iter().all(|new| self.pieces[new.piece].corrected != new.text)
+    }
+
     /// If the token `index` is part of a value that lacks its quotes, such as `5–20 ms`, replaces
     /// that value with one quoted token. Returns the index of that token.
     fn quote_bare_value(&mut self, index: usize, error: &Error) -> Option<usize> {
+        self.quote_bare_value_if(index, &|source, value| needs_quotes(source, value, error))
+    }
+
+    fn quote_bare_value_if(
+        &mut self,
+        index: usize,
+        should_quote: &dyn Fn(&Source<'_>, &BareValue) -> bool,
+    ) -> Option<usize> {
         let tokens: Vec<Token> = self.pieces.iter().filter_map(Piece::token).collect();
         let source = Source { text: self.text, tokens: &tokens };
         // Gaps and tokens alternate, and the first piece is a gap.
         let value = source.bare_value(index / 2)?;
-        if !needs_quotes(&source, &value, error) {
+        if !should_quote(&source, &value) {
             return None;
         }
 
@@ -151,6 +165,24 @@ impl LenientParser<'_> {
         };
         self.pieces.splice(first..=last, [quoted]);
         Some(first)
+    }
+
+    /// Says why a field would refuse the prose at the token `index` even with its quotes, as a
+    /// request rate refuses `50 per second`. The missing quotes are then not the real mistake.
+    fn refusal_in_quotes<T: DeserializeOwned>(
+        &self,
+        index: usize,
+        error: &Error,
+    ) -> Option<Diagnostic> {
+        if *error != Error::ExpectedString {
+            return None;
+        }
+        let mut quoted = self.clone();
+        let piece = quoted.quote_bare_value_if(index, &|_, value| value.is_field_value)?;
+        let text = quoted.corrected_text();
+        let error = options().from_str::<T>(&text).err()?;
+        let site = quoted.locate_error(&text, &error);
+        (site.piece == piece).then(|| quoted.diagnose(&site, &error.code))
     }
 
     /// Corrects `none` to `None`, if the field at the token `index` is optional.
@@ -407,6 +439,8 @@ impl LenientParser<'_> {
         let first = found.chars().next().unwrap_or_default();
         let previous = self.pieces[..site.piece].iter().rev().find_map(|piece| piece.kind);
         let is_second_parenthesis = found == "(" && previous == Some(Kind::Punctuation('('));
+        let is_second_quantity =
+            previous == Some(Kind::Punctuation(',')) && spellings::is_quantity(unquoted(found));
         let wording = match error {
             _ if source_map::is_typographic_quote(first) && piece.kind != Some(Kind::Quoted) => {
                 let message =
@@ -420,6 +454,11 @@ impl LenientParser<'_> {
             Error::ExpectedIdentifier if is_second_parenthesis => {
                 Wording::new("there is an extra pair of parentheses", "one pair of parentheses")
             }
+            // Such as `Uniform(1ms, 10ms)`.
+            Error::ExpectedStructLikeEnd if is_second_quantity => Wording::new(
+                "these brackets hold two values",
+                "one value; a range is written as in `1ms..10ms`",
+            ),
             error => translate_ron_errors::word(error),
         };
         Diagnostic { range: piece.range.clone(), wording }

@@ -13,7 +13,12 @@ use crate::lab::parse::translate_ron_errors::{Wording, one_of, same_name};
 use crate::mechanisms::catalogue::{monitoring, overload};
 use crate::mechanisms::{self, Mechanism, setting_id};
 use crate::sim::Span;
+use crate::sim::kernel::faults::disk_writes::FSYNC;
+use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::workloads::{MonitorSpec, Probe};
+
+/// The switches that a run has only if its scenario sets them.
+const OPTIONAL_SWITCHES: [&str; 2] = [FSYNC, CAPACITY_LIMIT];
 
 /// An override that names a switch.
 struct Toggle<'a> {
@@ -35,6 +40,7 @@ pub(crate) fn with_settings(scenario: &Scenario, text: &str) -> Result<Scenario,
     // recognise the switches that this run lacks, so that the error can say what they need.
     let mut switches = build_simulation::switches(scenario);
     switches.extend(mechanisms::all().filter_map(|mechanism| mechanism.switch));
+    switches.extend(OPTIONAL_SWITCHES);
     let mut fields = Vec::new();
     let mut toggles = Vec::new();
     for setting in overrides::settings(text) {
@@ -86,7 +92,7 @@ impl<'a> Toggle<'a> {
         };
 
         let available = build_simulation::switches(scenario);
-        if !available.contains(&self.switch) {
+        if !available.contains(&self.switch) && !OPTIONAL_SWITCHES.contains(&self.switch) {
             // The switch of a probe becomes available once a monitor uses that probe.
             let probe = match probe_of(self.switch) {
                 Some(probe) if !scenario.monitors.is_empty() => probe,

@@ -98,7 +98,12 @@ const TYPES: [Type; 16] = [
         plain: "Uniform(\"Ams..Bms\")",
         excluded: "\"x\"",
         accepted: &["uniform(A-B ms)", "UNIFORM(A..Bms)", "Uniform(\"A to B ms\")"],
-        refused: &[("Uniform(A,5ms..9ms)", "comma"), ("Uniform(B-A ms)", "is reversed")],
+        refused: &[
+            ("Uniform(A,5ms..9ms)", "comma"),
+            ("Uniform(B-A ms)", "is reversed"),
+            ("Uniform(Ams, Bms)", "two values"),
+            ("Uniform(\"Ams\", \"Bms\")", "two values"),
+        ],
     },
     Type {
         plain: "Fixed(\"A0ms\")",
@@ -360,6 +365,14 @@ fn a_latency_is_read_alike_everywhere() {
     latency.check_accepted("5–20 ms", "Uniform(\"5ms..20ms\")");
     latency.check_refused("50", "a unit");
     latency.check_refused("1,5ms", "`1.5ms`");
+    latency.check_refused("Uniform(1ms, 5ms)", "two values");
+}
+
+#[test]
+fn a_rate_in_words_is_refused_alike_everywhere() {
+    let mesh = session("mesh-pool");
+    let rate = Subject::new(&mesh, "users.rate").expect("it is a field");
+    rate.check_refused("50 per second", "per unit of time");
 }
 
 #[test]
@@ -367,6 +380,16 @@ fn a_switch_takes_any_letter_case() {
     let raft = session("steady");
     let off = with_settings(raft.scenario(), "checksum=false").expect("it is a switch");
     assert_eq!(with_settings(raft.scenario(), "Checksum=FALSE"), Ok(off));
+}
+
+#[test]
+fn a_switch_that_a_file_can_add_is_a_setting_too() {
+    let raft = session("steady");
+    for (switch, on) in [("fsync", false), ("capacity_limit", true)] {
+        let planned = format!(r#"switches = [(at: "0s", switch: "{switch}", on: {on})]"#);
+        let expected = with_settings(raft.scenario(), &planned).expect("a file takes it");
+        assert_eq!(with_settings(raft.scenario(), &format!("{switch}={on}")), Ok(expected));
+    }
 }
 
 #[test]
