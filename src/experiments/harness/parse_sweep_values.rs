@@ -11,6 +11,7 @@
 //! ```
 
 use crate::english;
+use crate::lab::parse::spellings;
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::sim::Span;
@@ -112,12 +113,32 @@ pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wor
             None => values.push((item.to_owned(), Value::read(item))),
         }
     }
+    check_percentages(&values)?;
     let expected = "a range or a list, such as `5..40`, `5..40 step 5` or `5, 10, 20`";
     match values.len() {
         0 | 1 => Err(Wording::new(format!("`{text}` is a single value"), expected)),
         2..=VALUES_MAX => Ok(values),
         count => Err(too_many_values_error(text, count as u64)),
     }
+}
+
+/// Refuses a list such as `0.5, 1, 2%`. Its `0.5` would mean 50%, which is more than the percentage
+/// after it, so the user probably meant the `%` for every value, as in a range.
+fn check_percentages(values: &[Tried]) -> Result<(), Wording> {
+    for (index, (percentage, _)) in values.iter().enumerate() {
+        let Some(fraction) = spellings::number(percentage).filter(|_| percentage.ends_with('%'))
+        else {
+            continue;
+        };
+        for (earlier, _) in &values[..index] {
+            let is_larger = spellings::number(earlier).is_some_and(|number| number > fraction);
+            if is_larger && !earlier.ends_with('%') {
+                let message = format!("`{earlier}` has no `%`, but `{percentage}` has one");
+                return Err(Wording::new(message, "`%` after every value, or after none"));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn too_many_values_error(text: &str, values: u64) -> Wording {
@@ -234,6 +255,16 @@ mod tests {
         assert_eq!(read("1–3", |text| text.parse::<u8>().is_ok()), ["1", "2", "3"]);
         assert_eq!(read("150-300ms, 200-400ms", any), ["150-300ms", "200-400ms"]);
         assert!(values("5", any).is_err() && values("1..4000 step 1", any).is_err());
+    }
+
+    #[test]
+    fn a_list_does_not_share_its_percent_sign() {
+        let any = |_: &str| true;
+        for ambiguous in ["0.1,0.5%", "0.5, 1, 2 %", "0,5%,1,5%"] {
+            let refusal = values(ambiguous, any).expect_err("it may mean percentages");
+            assert!(refusal.message.contains("has no `%`"), "{ambiguous}: {refusal:?}");
+        }
+        assert_eq!(read("0, 0.01, 5%, 2%", any), ["0", "0.01", "5%", "2%"]);
     }
 
     #[test]
