@@ -30,7 +30,7 @@ pub(crate) struct FolderSearch {
 }
 
 impl FolderSearch {
-    /// Searches `root` for the files whose names end with `ending`.
+    /// Searches `root` for the files whose names end with `ending`, in any letter case.
     pub fn of(root: &Path, ending: &str, is_recursive: bool) -> FolderSearch {
         let mut search = FolderSearch::default();
         let mut pending = vec![root.to_owned()];
@@ -72,7 +72,7 @@ impl FolderSearch {
     }
 
     fn add_file(&mut self, path: PathBuf, ending: &str) {
-        if !path.to_string_lossy().ends_with(ending) {
+        if !path.to_string_lossy().to_ascii_lowercase().ends_with(ending) {
             self.other_files.push(path);
         } else if path.exists() && !path.is_file() {
             self.skipped.push((path, Skip::Special));

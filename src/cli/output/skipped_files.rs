@@ -30,15 +30,22 @@ pub(crate) fn summary(search: &FolderSearch, folder: &Path, ending: &str) -> Vec
     for reason in REASONS {
         let mut paths = Vec::new();
         for (path, _) in search.skipped.iter().filter(|(_, skip)| *skip == reason) {
-            paths.push(path.strip_prefix(folder).unwrap_or(path));
+            paths.push(relative(path, folder));
         }
         if !paths.is_empty() {
             lines.push(line(reason, &paths));
         }
     }
     if !search.other_files.is_empty() {
-        let others = english::count(search.other_files.len(), "file");
-        lines.push(format!("Skipped {others} without the ending {ending}."));
+        let mut paths: Vec<&Path> =
+            search.other_files.iter().map(|path| relative(path, folder)).collect();
+        // An editor may have saved the user's work as `a.ron.txt`, so name such files first.
+        paths.sort_by_key(|path| !path.to_string_lossy().contains(ending));
+        let others = english::count(paths.len(), "file");
+        lines.push(format!(
+            "Skipped {others} without the ending {ending}: {}.",
+            first_names(&paths)
+        ));
     }
     for path in &search.truncated {
         let limit = english::thousands(LISTED_MAX);
@@ -57,17 +64,28 @@ fn line(reason: Skip, paths: &[&Path]) -> String {
         Skip::OwnFile => format!("{} of faultlab's own files", english::thousands(count)),
     };
 
-    let advice = advice(reason);
-    // The advice is of use only to a user who sees every name.
-    let shown = if advice.is_some() { count } else { count.min(NAMES_MAX) };
-    let names = paths[..shown].iter().map(|path| path.display()).join(", ");
-    match advice {
-        Some(advice) => format!("Skipped {counted}: {names}. {advice}"),
-        None if shown < count => {
-            format!("Skipped {counted}: {names} and {} more.", english::thousands(count - shown))
-        }
-        None => format!("Skipped {counted}: {names}."),
+    match advice(reason) {
+        // The advice is of use only to a user who sees every name.
+        Some(advice) => format!("Skipped {counted}: {}. {advice}", all_names(paths)),
+        None => format!("Skipped {counted}: {}.", first_names(paths)),
     }
+}
+
+fn relative<'a>(path: &'a Path, folder: &Path) -> &'a Path {
+    path.strip_prefix(folder).unwrap_or(path)
+}
+
+fn all_names(paths: &[&Path]) -> String {
+    paths.iter().map(|path| path.display()).join(", ")
+}
+
+/// Lists up to `NAMES_MAX` paths, and counts the others.
+fn first_names(paths: &[&Path]) -> String {
+    if paths.len() <= NAMES_MAX {
+        return all_names(paths);
+    }
+    let (named, others) = paths.split_at(NAMES_MAX);
+    format!("{} and {} more", all_names(named), english::thousands(others.len()))
 }
 
 /// Says how to check what was skipped, if it may be the user's work.

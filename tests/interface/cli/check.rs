@@ -26,10 +26,23 @@ fn a_folder_has_a_summary_that_names_what_was_skipped() {
         "Checked 1 file in course: 1 passed, 0 failed.",
         "Skipped 2 folders: week1, week2.ron. Add --recursive",
         "Skipped 1 hidden folder: .git.",
-        "Skipped 1 file without the ending .ron.",
+        "Skipped 1 file without the ending .ron: notes.txt.",
     ] {
         assert!(checked.err.contains(phrase), "{checked:?}");
     }
+}
+
+#[test]
+fn a_users_file_with_another_ending_is_checked_or_named() {
+    let scratch = Scratch::new();
+    scratch.write("stick/BROKEN.RON", "(").write("stick/saved.ron.txt", VALID);
+    for number in 1..=6 {
+        scratch.write(&format!("stick/{number}.png"), "");
+    }
+    let checked = scratch.run(&["check", "stick"]);
+    assert_eq!(checked.code, Some(2), "{checked:?}");
+    assert!(checked.err.contains("BROKEN.RON:1"), "{checked:?}");
+    assert!(checked.err.contains("ending .ron: saved.ron.txt, 1.png"), "{checked:?}");
 }
 
 #[test]
