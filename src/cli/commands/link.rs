@@ -61,7 +61,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 fn url_fragment(argument: &str, args: &Args) -> Result<String> {
     // A name can belong to both a talk and a run. It then means the run, unless `--at` is a step.
     let is_only_talk = talks::find(argument).is_some() && !is_builtin_run(argument);
-    if is_only_talk || matches!(args.at, Some(Position::Step(_))) {
+    let is_at_step = matches!(args.at, Some(Position::Step(_))) && !is_only_scenario(argument);
+    if is_only_talk || is_at_step {
         return talk_fragment(argument, args);
     }
 
@@ -140,6 +141,12 @@ fn replay_token(replay: &Replay, at: Option<Instant>, seed: Option<u64>) -> Resu
         Some(at) => Replay::of(&replay.play_to(at)?).to_token(),
         None => replay.to_token(),
     })
+}
+
+/// Returns whether the argument is a scenario without steps, whose `--at 5` lacks a unit.
+fn is_only_scenario(argument: &str) -> bool {
+    matches!(resolve_run_argument::read_source(argument), Ok(RunSource::Scenario(..)))
+        && present::load_talk(argument).is_err()
 }
 
 /// Returns whether `name` is the exact name of a built-in scenario or protocol.

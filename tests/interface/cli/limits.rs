@@ -147,6 +147,11 @@ fn link_uses_the_seed_and_the_clock_of_an_incident() {
 }
 
 #[test]
+fn link_asks_for_the_unit_of_a_scenarios_time() {
+    assert_refused(&["link", "steady", "--at", "5", "--page", "https://example.org/"], "no unit");
+}
+
+#[test]
 fn link_applies_or_refuses_every_option() {
     let link = |arguments: &[&str]| {
         let url = ends(&[&["link", "--page", "https://example.org/"], arguments].concat(), 0);
