@@ -213,7 +213,7 @@ impl Comparison {
         // Also count the failed and slow requests. Otherwise a mechanism that only turns 100 failed
         // requests into 100 slow ones would seem to remove all harm.
         let [.., failed, slow] = &self.differences;
-        let harm_with = main.with + failed.with + slow.with;
+        let harm_with = main.with.max(failed.with + slow.with);
         let harm_without = main.without.max(failed.without + slow.without);
         harm_with * 4 <= harm_without
     }
@@ -243,6 +243,19 @@ mod tests {
         assert_eq!(trend(&mixed), Trend::Inconclusive);
         assert_eq!(trend(&[(0, 90, 2), (1, 9, 9), (0, 80, 5), (1, 9, 9)]), Trend::Better);
         assert_eq!(trend(&[(0, 90, 2), (1, 90, 2), (0, 9, 9), (1, 9, 9)]), Trend::Inconclusive);
+    }
+
+    #[test]
+    fn a_mechanism_protects_if_it_removes_three_quarters_of_the_harm() {
+        let effect = |failed, slow| {
+            let run =
+                |failed, slow| Run { losses: BadRequestCounts { failed, slow }, ..Run::default() };
+            let pair = Pair { variant: 0, with: run(failed, slow), without: run(100, 0) };
+            Comparison::of(&[pair; 3]).effect()
+        };
+        assert_eq!(effect(25, 0), Effect::Contains);
+        assert_eq!(effect(26, 0), Effect::Helps);
+        assert_eq!(effect(0, 100), Effect::Helps);
     }
 
     #[test]
