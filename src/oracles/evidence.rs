@@ -44,7 +44,7 @@ pub(crate) fn missing_evidence(
 
     let has_no_requests = ended_or_overdue + history.waiting() == 0;
     if has_no_requests {
-        return needs_requests(kind, truth).then_some(MissingEvidence::Requests);
+        return needs_requests(kind).then_some(MissingEvidence::Requests);
     }
     // An overdue request may still time out, so it is too early to say that availability held.
     if property == available::KIND.property && overdue > 0 {
@@ -64,13 +64,13 @@ pub(crate) fn missing_evidence(
 
 /// Returns whether a run without requests leaves a property untested. It still tests internal
 /// properties, such as election safety.
-fn needs_requests(kind: &Kind, truth: &GroundTruth) -> bool {
+fn needs_requests(kind: &Kind) -> bool {
     let is_seen_by_clients = kind.grade == Severity::Failure;
     if is_seen_by_clients || kind.property == consensus_progress::KIND.property {
         return true;
     }
-    // A rule about decided values needs a decision.
-    is_about_decisions(kind.property) && truth.first_decided().is_none()
+    // These properties are about the values of clients.
+    is_about_decisions(kind.property)
 }
 
 /// Returns whether `property` restricts the values that a consensus protocol may decide.
