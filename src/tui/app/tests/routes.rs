@@ -274,3 +274,25 @@ fn a_participant_that_cannot_save_an_outcome_is_not_said_to_await_it() {
         }
     }
 }
+
+#[test]
+fn a_repair_is_not_called_a_recovery_while_its_steps_are_sought() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    run.inject(default_variants()[0], 0);
+    run.advance(2_000);
+    app::input(&mut run.state, Code::Char('0'));
+    // On a slow machine, the search for the steps takes several frames.
+    app::tick(&mut run.state, 1_000, &mut || true);
+    let text = Frame::of(&run.state, (80, 24)).text();
+    assert!(text.contains("behind") && text.contains("RECOVERING"), "{text}");
+}
+
+#[test]
+fn the_sequence_diagram_explains_the_names_that_it_uses() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    app::input(&mut run.state, Code::Char('c'));
+    let text = Frame::of(&run.state, (120, 36)).text();
+    assert!(text.contains("w7 = the value") && !text.contains("5b ="), "{text}");
+}

@@ -17,13 +17,16 @@ use crate::english;
 use crate::faults;
 use crate::lab::assessment::{Assessment, State};
 use crate::lab::text::fault_descriptions;
-use crate::narration::walkthrough::{Outcome, Verdict, Walkthrough, wording};
+use crate::narration::walkthrough::{FaultChange, Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Progress};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the replacement for the `usual` headline, if there is a walkthrough.
 pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Headline> {
+    if summary.awaits_repair_steps {
+        return before_repair_steps(summary);
+    }
     let Narration { walkthrough, progress } = summary.narration?;
     let assessment = &summary.assessment;
     let mut headline = usual.clone();
@@ -40,7 +43,8 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
         Progress::Waiting => {}
         Progress::StepsShown(shown_count) => {
             let latest_step = numbered_steps(summary, walkthrough, shown_count).pop();
-            let sentence = latest_step.unwrap_or_else(|| describe_change(summary, walkthrough));
+            let sentence =
+                latest_step.unwrap_or_else(|| describe_change(summary, &walkthrough.fault_change));
             headline.says = [sentence, String::new()];
             if let Some(text) = interim_word(assessment) {
                 headline.set_word(StyledWord { text, style: StyleRole::Active });
@@ -55,6 +59,15 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
         }
     }
     Some(headline)
+}
+
+/// Returns the headline while a repair's steps are not yet known. The usual one could say RECOVERED,
+/// which the first step would take back.
+fn before_repair_steps(summary: &RunSummary<'_>) -> Option<Headline> {
+    let text = interim_word(&summary.assessment)?;
+    let change = summary.assessment.latest_change.as_ref()?;
+    let word = StyledWord { text, style: StyleRole::Active };
+    Some(Headline::new(word, [describe_change(summary, change), String::new()]))
 }
 
 /// Lists the steps before the headline's own sentence, which stay for as long as there is room.
@@ -84,8 +97,7 @@ fn numbered_steps(
 }
 
 /// Describes the injection or the repair itself, which comes before the first step.
-fn describe_change(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
-    let change = &walkthrough.fault_change;
+fn describe_change(summary: &RunSummary<'_>, change: &FaultChange) -> String {
     if !change.is_repair {
         // Say what the fault did, whatever its status. The sentence stays until the first step, so
         // "has not acted yet" could become false on screen.

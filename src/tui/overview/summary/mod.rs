@@ -76,6 +76,8 @@ pub struct RunSummary<'a> {
     /// The *walkthrough* of the latest fault or repair: its effects as numbered steps, and then a
     /// verdict.
     pub(crate) narration: Option<&'a Narration>,
+    /// Whether the lab is still looking ahead for the steps of a repair's walkthrough.
+    pub(crate) awaits_repair_steps: bool,
     /// The violation or other oracle report that the headline and the lab's explanation are both
     /// about.
     pub(crate) subject: Subject,
@@ -182,6 +184,7 @@ impl<'a> RunSummary<'a> {
             playback: None,
             focus: None,
             narration: None,
+            awaits_repair_steps: false,
             subject: Subject::default(),
             citations: Vec::new(),
             since: Instant::ZERO,

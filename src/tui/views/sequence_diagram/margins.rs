@@ -16,7 +16,7 @@ use super::captions::{self, Caption};
 use super::columns::{Column, Columns, TIME_WIDTH};
 use super::quorum_counts::QuorumCount;
 use super::select_rows::Line;
-use super::trace_window::TraceWindow;
+use super::trace_window::{RecordSource, TraceWindow};
 use crate::lab::text::service_events::is_service_graph;
 use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
@@ -26,8 +26,9 @@ use crate::tui::widgets::theme::StyleRole;
 /// Maximum number of votes or acknowledgements drawn as squares. Larger counts are shown as
 /// numbers.
 const SQUARES_MAX: usize = 7;
-/// Two lines of legend that explain how message labels abbreviate a written value, such as `5b`.
-const VALUE_LEGEND: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
+/// The two lines that explain the name of a written value in the lab, and in a lesson.
+const NUMBERED_LEGEND: [&str; 2] = ["e.g. w7 = the value", "of the 7th write"];
+const REQUEST_LEGEND: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
 
 /// Draws beside the lifelines. The canvas covers the whole diagram, including both margins.
 pub(super) struct Margins<'a, 'b> {
@@ -41,15 +42,26 @@ impl Margins<'_, '_> {
     /// Explains abbreviated values above the captions, if there is room. The legend is left out if
     /// the diagram has no clients or no values, or shows a graph of services.
     pub fn draw_legend(&mut self) {
-        let width = VALUE_LEGEND.iter().map(|line| line.width() as u16).max().unwrap_or(0);
+        let Some(legend) = self.value_legend() else { return };
+        let width = legend.iter().map(|line| line.width() as u16).max().unwrap_or(0);
         let area = self.caption_area(self.canvas.area.y);
         let has_values = self.window.shows_values && !is_service_graph(self.window.terminology);
         let has_clients =
             self.columns.lifelines.iter().any(|column| matches!(column, Column::Clients(_)));
         if width <= area.width && has_values && has_clients {
-            for (y, line) in (area.y..).zip(VALUE_LEGEND) {
+            for (y, line) in (area.y..).zip(legend) {
                 self.canvas.put(area.right() - width, y, line, StyleRole::Muted);
             }
+        }
+    }
+
+    /// Returns the legend for the names that this run gives its values.
+    fn value_legend(&self) -> Option<[&'static str; 2]> {
+        match self.window.source {
+            // Its values are letters, which need no legend.
+            RecordSource::Run(session) if session.facts().decides_once => None,
+            RecordSource::Run(session) if !session.is_in_lesson() => Some(NUMBERED_LEGEND),
+            _ => Some(REQUEST_LEGEND),
         }
     }
 
