@@ -99,9 +99,8 @@ impl Lab {
         let selected_event = if self.running { None } else { self.event };
         let focus = &self.pacing.follower.focus;
         let mut summary = RunSummary::focused(run, focus, selected_event, self.running);
-        let narrator = &self.pacing.narrator;
-        summary.narration = narrator.narration.as_ref();
-        summary.awaits_repair_steps = narrator.is_searching() && narrator.repaired().is_some();
+        summary.narration = self.pacing.narrator.narration.as_ref();
+        summary.pending_repair = self.pacing.narrator.pending_repair();
         summary.subject = self.subject_of(&summary.assessment, summary.topic);
 
         // Skipping to a task's result leaves no animation on the screen. If the last event shown

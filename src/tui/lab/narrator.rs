@@ -89,6 +89,12 @@ impl Narrator {
         change.is_repair.then_some(change.fault.id)
     }
 
+    /// Returns the repair whose walkthrough is still being sought, if any.
+    pub fn pending_repair(&self) -> Option<&FaultChange> {
+        let change = &self.examined.as_ref()?.change;
+        (change.is_repair && self.is_searching()).then_some(change)
+    }
+
     fn begin(&mut self, walkthrough: Walkthrough, now: Instant) {
         self.narration = Some(Narration { walkthrough, progress: Progress::Waiting });
         self.search = None;

@@ -24,8 +24,8 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the replacement for the `usual` headline, if there is a walkthrough.
 pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Headline> {
-    if summary.awaits_repair_steps {
-        return before_repair_steps(summary);
+    if let Some(repair) = summary.pending_repair {
+        return before_repair_steps(summary, repair);
     }
     let Narration { walkthrough, progress } = summary.narration?;
     let assessment = &summary.assessment;
@@ -63,11 +63,10 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
 
 /// Returns the headline while a repair's steps are not yet known. The usual one could say RECOVERED,
 /// which the first step would take back.
-fn before_repair_steps(summary: &RunSummary<'_>) -> Option<Headline> {
+fn before_repair_steps(summary: &RunSummary<'_>, repair: &FaultChange) -> Option<Headline> {
     let text = interim_word(&summary.assessment)?;
-    let change = summary.assessment.latest_change.as_ref()?;
     let word = StyledWord { text, style: StyleRole::Active };
-    Some(Headline::new(word, [describe_change(summary, change), String::new()]))
+    Some(Headline::new(word, [describe_change(summary, repair), String::new()]))
 }
 
 /// Lists the steps before the headline's own sentence, which stay for as long as there is room.

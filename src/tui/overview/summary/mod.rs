@@ -25,7 +25,7 @@ use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
-use crate::narration::walkthrough::Citation;
+use crate::narration::walkthrough::{Citation, FaultChange};
 use crate::oracles::{Finding, History};
 use crate::sim::{Address, FaultId, Instant, NodeSnapshot, Role, Span, WorldSnapshot};
 use crate::tui::views::phase;
@@ -76,8 +76,8 @@ pub struct RunSummary<'a> {
     /// The *walkthrough* of the latest fault or repair: its effects as numbered steps, and then a
     /// verdict.
     pub(crate) narration: Option<&'a Narration>,
-    /// Whether the lab is still looking ahead for the steps of a repair's walkthrough.
-    pub(crate) awaits_repair_steps: bool,
+    /// The latest repair, while the lab is still looking ahead for the steps of its walkthrough.
+    pub(crate) pending_repair: Option<&'a FaultChange>,
     /// The violation or other oracle report that the headline and the lab's explanation are both
     /// about.
     pub(crate) subject: Subject,
@@ -184,7 +184,7 @@ impl<'a> RunSummary<'a> {
             playback: None,
             focus: None,
             narration: None,
-            awaits_repair_steps: false,
+            pending_repair: None,
             subject: Subject::default(),
             citations: Vec::new(),
             since: Instant::ZERO,
