@@ -24,7 +24,10 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the replacement for the `usual` headline, if there is a walkthrough.
 pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Headline> {
-    if let Some(repair) = summary.pending_repair {
+    // The clock waits for the search, so a later time means that the user has skipped the steps.
+    if let Some(repair) = summary.pending_repair
+        && repair.at == summary.assessment.now
+    {
         return before_repair_steps(summary, repair);
     }
     let Narration { walkthrough, progress } = summary.narration?;
