@@ -126,10 +126,10 @@ pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wor
 /// after it, so the user probably meant the `%` for every value, as in a range.
 fn check_percentages(values: &[Tried]) -> Result<(), Wording> {
     for (index, (percentage, _)) in values.iter().enumerate() {
-        let Some(fraction) = spellings::number(percentage).filter(|_| percentage.ends_with('%'))
-        else {
+        if !percentage.ends_with('%') {
             continue;
-        };
+        }
+        let Some(fraction) = spellings::number(percentage) else { continue };
         for (earlier, _) in &values[..index] {
             let is_larger = spellings::number(earlier).is_some_and(|number| number > fraction);
             if is_larger && !earlier.ends_with('%') {
