@@ -392,6 +392,14 @@ impl LenientParser<'_> {
         self.pieces[index + 1..].iter().find_map(|piece| piece.kind)
     }
 
+    /// Returns the name of the field whose value starts at the token `index`, if it is a field's.
+    fn field_name(&self, index: usize) -> Option<&str> {
+        let mut earlier = self.pieces[..index].iter().rev().filter(|piece| piece.kind.is_some());
+        let separator = earlier.next()?;
+        let name = earlier.next()?;
+        (separator.corrected == ":").then_some(&name.corrected)
+    }
+
     /// Detects a variant such as `Fixed` that has been corrected to `Fixed()`, but needs a value.
     fn variant_without_value(&self, site: &ErrorLocation, error: &Error) -> Option<Diagnostic> {
         let piece = self.pieces.get(site.piece)?;
@@ -431,7 +439,10 @@ impl LenientParser<'_> {
         // The integer parser stops in the middle of `2.5`, and then misses a comma.
         let is_fraction =
             site.is_mid_token && piece.kind == Some(Kind::Number) && *error == Error::ExpectedComma;
-        let error = if is_fraction { &Error::ExpectedInteger } else { error };
+        // `nodes` is parsed as a float, so that `5.0` is valid, but no fraction would be.
+        let is_node_count =
+            *error == Error::ExpectedFloat && self.field_name(site.piece) == Some("nodes");
+        let error = if is_fraction || is_node_count { &Error::ExpectedInteger } else { error };
         if let Some(wording) = spellings::refusal(unquoted(found), error) {
             return Diagnostic { range: piece.range.clone(), wording };
         }

@@ -58,7 +58,7 @@ const SYNTAX: &[Bad] = &[
     Bad("nodes: 5,", "nodes: 5, nodes: 6,", (4, 15), "nodes", "each field once"),
     Bad("nodes: 5,", "nodes 5,", (4, 11), "5", "`:`"),
     Bad("nodes: 5,", "nodse: 5,", (4, 5), "nodse", "`title`, `cell`, `protocol`, `nodes`, "),
-    Bad("nodes: 5,", "nodes: \"five\",", (4, 12), "\"five\"", "a number"),
+    Bad("nodes: 5,", "nodes: \"five\",", (4, 12), "\"five\"", "a whole number"),
     Bad("nodes: 5,", "nodes: 5, # five", (4, 15), "#", "`//`"),
     Bad("nodes: 5,", "nodes: 5.5,", (4, 12), "5.5", "from 1 to 1000"),
     Bad("nodes: 5,", "nodes: -5,", (4, 12), "-5", "from 1 to 1000"),

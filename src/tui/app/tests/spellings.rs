@@ -376,6 +376,15 @@ fn a_rate_in_words_is_refused_alike_everywhere() {
 }
 
 #[test]
+fn a_node_count_is_refused_as_a_whole_number_everywhere() {
+    let raft = session("steady");
+    let nodes = Subject::new(&raft, "nodes").expect("it is a field");
+    nodes.check_refused("5,7", "one whole number");
+    nodes.check_refused("5..7", "one whole number");
+    nodes.check_refused("5 nodes", "a whole number without a unit");
+}
+
+#[test]
 fn a_switch_takes_any_letter_case() {
     let raft = session("steady");
     let off = with_settings(raft.scenario(), "checksum=false").expect("it is a switch");
