@@ -283,6 +283,11 @@ pub(super) fn repeated_field<T: DeserializeOwned>(text: &str) -> Option<&'static
     }
 }
 
+/// Returns whether parsing `text` fails because a map is required.
+pub(super) fn lacks_map<T: DeserializeOwned>(text: &str) -> bool {
+    options().from_str::<T>(text).is_err_and(|error| error.code == ron::Error::ExpectedMap)
+}
+
 /// Reports that the top-level `Scenario` lacks a required field.
 pub(super) fn missing_field_report(name: &str, text: &str, field: &'static str) -> Report {
     let outer = Some("Scenario".to_owned());

@@ -229,7 +229,9 @@ fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenari
     let ron = slo::with_entry_for(scenario, path).to_ron();
     let names: Vec<&str> = path.split('.').map(str::trim).collect();
     let edit = Edit::locate(&TokenizedScenario::new(&ron), &names).map_err(Refusal::Path)?;
-    let mut changed = read_edited(&ron, &edit, value).map_err(Refusal::Value)?;
+    let mut changed = read_edited(&ron, &edit, value).map_err(|wording| {
+        entry_of_empty_map(&ron, &edit).map_or(Refusal::Value(wording), Refusal::Path)
+    })?;
 
     // A service graph's node count follows its replicas, unless the override has changed `nodes`.
     if let ProtocolSpec::Mesh(spec) = &changed.protocol
@@ -238,6 +240,19 @@ fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenari
         changed.nodes = spec.parts.nodes();
     }
     Ok(changed)
+}
+
+/// Describes a path that goes into an empty map, as `users.mix.report` does if there is no `mix`.
+/// Serialization omits such a map, so `Edit::locate` cannot tell it from an omitted struct.
+fn entry_of_empty_map(ron: &str, edit: &Edit<'_>) -> Option<Wording> {
+    let map = edit.new_field?;
+    let entry = edit.nested_fields.first()?;
+    let whole_field = Edit { range: edit.range.clone(), new_field: Some(map), nested_fields: &[] };
+    if !parse::lacks_map::<Scenario>(&whole_field.apply(ron, "()")) {
+        return None;
+    }
+    let message = format!("there is no setting `{entry}`, because `{map}` is empty");
+    Some(Wording::new(message, format!("a value for all of `{map}`, such as `{{\"{entry}\": …}}`")))
 }
 
 /// Parses the scenario `ron` with `value` written into it.
@@ -436,6 +451,9 @@ mod tests {
             ("api.db.timeout = soon", "isn't a duration"),
             ("users.calls = often", "such as \"100/s\""),
             ("api.copies.more = 3", "has no fields"),
+            ("users.mix.report = 2%", "no setting `report`, because `mix` is empty"),
+            ("db.kinds.report.service_time = 1s", "because `kinds` is empty"),
+            ("api.liveness.interval = soon", "isn't a duration"),
             ("networc.loss = 1%", "did you mean `network`?"),
             ("nodes = 3", "the services have"),
             ("api.db.pool=3 api.copies=2", "no comma before `api.copies`"),
