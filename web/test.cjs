@@ -233,7 +233,7 @@ async function aFile(page) {
   await page.click("#own");
   await text.fill(good.replace("nodes: 3", "nodes: many"));
   await page.click("#editor button[value=open]");
-  await sees(page, "editor", /expected a number/);
+  await sees(page, "editor", /expected a whole number/);
   await text.fill(good);
   await page.click("#editor button[value=open]");
   await sees(page, "screen", /Raft, 3 nodes/);
