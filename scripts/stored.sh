@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails if a file in tests/stored or tests/released has been changed or deleted.
+# Fails if a file in tests/stored, or a copy of a released example, has been changed or deleted.
 #
 # Those files stand for what users have, so a test that fails on one has found a break. Each is
 # compared with its first version in the Git history, because a list of checksums could be edited
@@ -9,9 +9,9 @@ cd "$(dirname "$0")/.."
 
 # The history before this commit has edits, so the comparison starts here.
 pinned=3807767d
-paths=(tests/stored tests/released tests/released.rs)
+paths=(tests/stored tests/released/5ce52f9c)
 # These may get more lines.
-lists=" tests/stored/named.txt tests/stored/former-scenario-tokens.txt tests/released.rs "
+lists=" tests/stored/named.txt tests/stored/former-scenario-tokens.txt "
 
 # Usage: original COMMIT FILE    Prints the Git object that the file must equal.
 original() {

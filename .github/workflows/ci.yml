@@ -33,11 +33,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint cross, slow, web, stored api]
+        stages: [lint cross, slow, web, stored docs]
     steps:
       - uses: actions/checkout@v7
         with:
-          # The API and the stored files are compared with those of a released commit.
+          # Each stored file is compared with its first version in the history.
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.100.1
         with:

@@ -36,7 +36,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The API is compared with that of a released commit.
+          # Each stored file is compared with its first version in the history.
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.100.1
         with:

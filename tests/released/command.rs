@@ -1,11 +1,28 @@
-//! What scripts write on the command line: subcommands, flags, exit codes.
+//! The subcommands, flags and exit codes that scripts rely on.
 
 use std::process::{Command, Output, Stdio};
 
 use clap::CommandFactory;
 use faultlab::cli::Cli;
 
-use super::runs::CUT_OFF;
+/// Five Raft nodes whose leader is partitioned for three seconds.
+const CUT_OFF: &str = r#"
+// The old leader does not step down.
+Scenario(
+    title: "The leader is partitioned for three seconds",
+    protocol: Raft(election_timeout: "150ms..300ms", heartbeat: "50ms"),
+    nodes: 5,
+    topology: Spread(zones: ["a", "b", "c"]),
+    network: (latency: Uniform("1ms..10ms"), loss: 0.01),
+    workload: Register(clients: 3, rate_per_second: 50, keys: 4),
+    mechanisms: [Retry, Idempotency],
+    faults: [
+        (id: "cut", at: "5s", until: "8s", fault: Partition(kind: Complete, isolate: Leader)),
+    ],
+    expect: [Held("election safety"), Held("linearizable"), Deviation("two leaders")],
+    until: "12s",
+)
+"#;
 
 /// Runs the program.
 pub fn faultlab(arguments: &[&str]) -> Output {
@@ -13,7 +30,7 @@ pub fn faultlab(arguments: &[&str]) -> Output {
     command.args(arguments).stdin(Stdio::null()).output().expect("the program starts")
 }
 
-/// Each subcommand with its flags; what takes no value is marked by a `!`.
+/// Each subcommand with its flags. `!` marks a flag that takes no value.
 const COMMANDS: &[(&str, &str)] = &[
     ("lab", "seed"),
     ("learn", ""),
@@ -50,7 +67,7 @@ fn subcommands_and_flags_keep_their_names() {
     }
 }
 
-/// Each line is written as scripts have it, and has to be understood.
+/// Command lines that scripts may contain must still parse.
 #[test]
 fn arguments_keep_their_form() {
     for line in [
@@ -83,7 +100,7 @@ fn arguments_keep_their_form() {
 }
 
 #[test]
-fn the_exit_code_says_what_a_run_came_to() {
+fn the_exit_code_reports_the_result() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let file = |name: &str, text: &str| {
         let path = folder.path().join(name);

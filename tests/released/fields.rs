@@ -1,4 +1,4 @@
-//! What scripts read of the program's answers: names of fields, and the words that stand in them.
+//! The JSON fields and values that scripts rely on.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,14 @@ use serde_json::Value;
 
 use super::command::faultlab;
 
-/// Runs the program; returns the object that it writes.
+/// Runs the program, and returns the object that it prints.
 fn object(arguments: &[&str]) -> Value {
     let output = faultlab(arguments);
     assert!(matches!(output.status.code(), Some(0 | 1)), "{arguments:?}");
     serde_json::from_slice(&output.stdout).expect("one JSON object")
 }
 
-/// Holds that an object has these fields; the object of the first place where it is a list.
+/// Asserts that an object, or the first object of a list, has these fields. Returns that object.
 #[track_caller]
 fn has<'a>(value: &'a Value, fields: &str) -> &'a Value {
     let object = if value.is_array() { &value[0] } else { value };
@@ -23,7 +23,7 @@ fn has<'a>(value: &'a Value, fields: &str) -> &'a Value {
     object
 }
 
-/// The leader crashes and comes back; later the next one is gray, and its monitor does not see it.
+/// The leader crashes and restarts. The next leader has a gray failure, which the monitor misses.
 const RAFT: &str = r#"Scenario(
     title: "A crash, and a gray leader under a green monitor",
     protocol: Raft(),
@@ -39,7 +39,7 @@ const RAFT: &str = r#"Scenario(
     until: "14s",
 )"#;
 
-/// The coordinator stops for good, and whoever voted waits for it.
+/// The coordinator crashes, which blocks the participants that have voted.
 const COMMIT: &str = r#"Scenario(
     title: "The coordinator stops",
     protocol: TwoPhaseCommit(),
@@ -49,7 +49,7 @@ const COMMIT: &str = r#"Scenario(
     until: "6s",
 )"#;
 
-/// Runs a scenario; returns the object, and the lines that it writes into a file.
+/// Runs a scenario. Returns its report, and the lines of the file that `flag` asks for.
 fn run(scenario: &str, flag: &str) -> (Value, Vec<Value>) {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let path = |name: &str| folder.path().join(name).display().to_string();
@@ -62,7 +62,7 @@ fn run(scenario: &str, flag: &str) -> (Value, Vec<Value>) {
 }
 
 #[test]
-fn what_a_run_came_to() {
+fn reports_and_histories_keep_their_fields() {
     let (run, calls) = run(RAFT, "--history");
     let all = "scenario title seed digest events virtual_us verdicts faults switches views chains \
                expectations token";
@@ -107,7 +107,7 @@ fn what_a_run_came_to() {
 }
 
 #[test]
-fn what_was_measured() {
+fn experiments_keep_their_fields() {
     let found = object(&["experiment", "raft-election", "--trials", "20", "--json"]);
     has(&found, "experiment parameters seed trials rows published");
     has(&found["parameters"], "servers timeout_ms");
@@ -128,7 +128,7 @@ fn what_was_measured() {
 }
 
 #[test]
-fn what_there_is() {
+fn listings_keep_their_fields() {
     for (list, fields) in [
         ("experiments", "name title trials parameters"),
         ("lessons", "name title minutes"),
@@ -147,8 +147,7 @@ fn what_there_is() {
     has(&page["cells"], "id class scenario title");
 }
 
-/// What a line of `--trace` says, and the fields that it has beside `id`, `at_us`, `who` and
-/// `because`.
+/// Each kind of `--trace` record, with its fields other than `id`, `at_us`, `who` and `because`.
 const RECORDS: &[(&str, &str)] = &[
     ("booted", ""),
     ("sent", "to message values"),
@@ -178,7 +177,7 @@ const RECORDS: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn what_happened_record_by_record() {
+fn trace_records_keep_their_fields() {
     let mut seen: BTreeMap<String, Value> = BTreeMap::new();
     for scenario in [RAFT, COMMIT] {
         for (place, line) in run(scenario, "--trace").1.into_iter().enumerate() {
