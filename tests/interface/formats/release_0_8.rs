@@ -2,7 +2,9 @@
 
 use crossterm::event::KeyCode;
 use faultlab::lab::{Replay, Session};
-use faultlab::lessons::LessonProgress;
+use faultlab::lessons::{LessonProgress, Progress};
+use faultlab::tui::app::controllers::open_home_selection;
+use faultlab::tui::screen_context::builtin_content;
 use faultlab::tui::{Options, Start, State, app};
 
 use super::stored;
@@ -99,8 +101,16 @@ fn its_progress_round_trips() {
 #[test]
 #[ignore = "slow"]
 fn its_short_path_resumes_at_the_fourth_failure_class() {
-    let options = Options { kept: progress, ..Options::default() };
+    let options = Options {
+        listing: || {
+            let saved = Progress::read(&stored::read(PROGRESS)).expect("it is valid");
+            builtin_content::course(&saved.lessons, 0)
+        },
+        kept: progress,
+        ..Options::default()
+    };
     let mut state = State::new(Start::Home, options).expect("the standard keys");
+    open_home_selection::list(&mut state);
     let home = text(&mut state, 120, 36);
     assert!(home.contains("resume: the 30-minute path"), "{home}");
 
