@@ -45,8 +45,8 @@
 //! | Configure a built-in protocol, its mechanisms or its clients | [`protocols`], [`mechanisms`], [`workloads`] |
 //! | Run many seeds | [`experiments`] |
 //!
-//! `cli`, [`tui`], [`lessons`] and [`talks`] mainly serve the `faultlab` program. Their public items
-//! keep working, but most users need only `tui::run`, which opens a session in the lab.
+//! `cli`, [`tui`], [`lessons`] and [`talks`] mainly serve the `faultlab` program, and may change in
+//! any release. Most users need only `tui::run`, which opens a session in the lab.
 //!
 //! # Your own protocol
 //!
@@ -89,6 +89,9 @@ mod narration;
 mod oncall;
 pub mod oracles;
 pub mod protocols;
+#[cfg(all(doctest, feature = "terminal"))]
+#[path = "../tests/released/examples.rs"]
+mod released;
 #[cfg(test)]
 #[path = "../tests/support/share.rs"]
 mod share;

@@ -96,9 +96,6 @@ pub struct Breaker {
     circuits: SmallMap<Option<Address>, Entry>,
     /// Number of changes of state in all circuits.
     generation: u32,
-    /// Whether the run must match a recording made by release 0.7.0 or earlier, in which late
-    /// results counted too.
-    pub(crate) has_rules_of_0_7: bool,
 }
 
 /// A breaker's decision on a request.
@@ -115,7 +112,7 @@ pub enum BreakerDecision {
 impl Breaker {
     /// Creates a breaker with all circuits closed.
     pub fn new(spec: BreakerSpec, on: bool) -> Breaker {
-        Breaker { spec, on, circuits: SmallMap::new(), generation: 0, has_rules_of_0_7: false }
+        Breaker { spec, on, circuits: SmallMap::new(), generation: 0 }
     }
 
     /// Returns the key of the circuit for `node`: the node itself, or `None` for the whole cluster.
@@ -183,7 +180,7 @@ impl Breaker {
         let entry = self.circuits.get(&self.circuit(node));
         let has_changed_state = entry.is_some_and(|entry| entry.since > permit.generation);
         if has_changed_state {
-            return self.record_late(node, ending, now);
+            return None; // The result says nothing about the circuit's new state.
         }
         if ending == Ending::Abandoned && self.state(node) == State::HalfOpen {
             // The trial gave no result. Reopen with no waiting time, so that the next attempt
@@ -192,17 +189,6 @@ impl Breaker {
             return Some(Circuit::Open);
         }
         self.record(node, ending, now)
-    }
-
-    /// Handles a result whose attempt has ended already, or began before the circuit changed state.
-    /// Such a result is ignored, except under the rules of 0.7.0.
-    pub(crate) fn record_late(
-        &mut self,
-        node: Address,
-        ending: Ending,
-        now: Instant,
-    ) -> Option<Circuit> {
-        if self.has_rules_of_0_7 { self.record(node, ending, now) } else { None }
     }
 
     fn record(&mut self, node: Address, ending: Ending, now: Instant) -> Option<Circuit> {
@@ -223,9 +209,8 @@ impl Breaker {
                 self.set_failure_count(node, 0);
                 None
             }
-            // Only in old recordings does a late success close an open circuit.
-            State::Open { .. } if !self.has_rules_of_0_7 => None,
-            State::Open { .. } | State::HalfOpen => {
+            State::Open { .. } => None,
+            State::HalfOpen => {
                 self.change_state(node, State::CLOSED);
                 self.on.then_some(Circuit::Closed)
             }

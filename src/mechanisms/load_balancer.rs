@@ -193,11 +193,8 @@ impl LoadBalancer {
         }
         // Remove the instances that the breaker refuses before the random draw. Otherwise, a draw
         // of a refused instance would go to the next in the list, which would be chosen twice as
-        // often as the others. Recordings up to release 0.7.0 have that bias.
-        if !breaker.has_rules_of_0_7 {
-            preferred
-                .retain(|instance| breaker.decision(*instance, now) != BreakerDecision::Refuses);
-        }
+        // often as the others.
+        preferred.retain(|instance| breaker.decision(*instance, now) != BreakerDecision::Refuses);
 
         self.put_best_first(&mut preferred, draw);
 

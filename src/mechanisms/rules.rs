@@ -1,8 +1,7 @@
 //! Switches that each turn off one rule of a protocol, to show why it exists.
 //!
 //! Each constant is the name of a switch, and its comment states the rule that holds while the
-//! switch is on. Turning off `RESEND_BACKLOG` or `REPEAT_REFUTATION` reproduces the behaviour of
-//! older releases. `describe` has no text for those two.
+//! switch is on.
 
 /// A Paxos acceptor stores the ballot of the value that it accepts, and not only its promise.
 pub(crate) const STORE_BALLOT: &str = "store_ballot";
@@ -18,10 +17,6 @@ pub(crate) const LEADER_NO_OP: &str = "leader_no_op";
 pub(crate) const COMMIT_OWN_TERM: &str = "commit_own_term";
 /// A PBFT client waits for f + 1 matching replies.
 pub(crate) const MATCHING_REPLIES: &str = "matching_replies";
-/// A PBFT replica resends its votes while it has a backlog, and not only while it is stuck.
-pub(crate) const RESEND_BACKLOG: &str = "resend_backlog";
-/// A SWIM member gossips its refutation again when it learns that a peer has missed it.
-pub(crate) const REPEAT_REFUTATION: &str = "repeat_refutation";
 
 /// The description of a rule.
 pub(crate) struct RuleText {

@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use crate::faults::{self, FaultSpec, Target};
 use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::lab::scenario::{PlannedSwitch, builtin, former_rules};
+use crate::lab::scenario::{PlannedSwitch, builtin};
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Change, RunCommand, Scenario, Session, parse, read_scenario};
 use crate::narration::walkthrough::{Assumed, Measure, Pattern};
@@ -152,7 +152,7 @@ impl ProtocolExperiments {
         let has_set_switch =
             session.commands().iter().any(|(_, command)| matches!(command, RunCommand::Set { .. }));
         !has_set_switch
-            && former_rules::with_current_rules(scenario).switches.is_empty()
+            && scenario.switches.is_empty()
             && self.cluster.as_ref().is_some_and(|default| default.protocol == scenario.protocol)
     }
 

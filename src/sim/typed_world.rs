@@ -7,7 +7,6 @@ use super::address::Address;
 use super::client::Client;
 use super::dyn_world::Sim;
 use super::injection::fault_primitive::Input;
-use super::kernel::host::Program;
 use super::kernel::host::protocol_host::ProtocolHost;
 use super::kernel::host::type_erased_client::ClientHost;
 use super::kernel::{Kernel, KernelSetup};
@@ -54,23 +53,10 @@ pub struct World<P: Protocol, C: Client> {
 impl<P: Protocol, C: Client> World<P, C> {
     /// Creates a world and starts its nodes at time zero, followed by its clients and monitors.
     pub fn new(setup: Setup<P, C>, sink: &mut TraceSink) -> Self {
-        World::without_rules(setup, &[], sink)
-    }
-
-    /// Like `new`, but first turns off the named rules of the protocol, without leaving a record in
-    /// the trace.
-    pub(crate) fn without_rules(
-        setup: Setup<P, C>,
-        rules: &[&'static str],
-        sink: &mut TraceSink,
-    ) -> Self {
         let Setup { protocol, disks, clients, monitors, topology, network, disk, service, seed } =
             setup;
         let node_count = disks.len();
-        let mut program = ProtocolHost::new(protocol, disks, KeyedRng::new(seed));
-        for rule in rules {
-            program.set_rule(rule, false);
-        }
+        let program = ProtocolHost::new(protocol, disks, KeyedRng::new(seed));
         let kernel_setup = KernelSetup {
             node_count,
             program: Box::new(program),

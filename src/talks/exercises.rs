@@ -8,7 +8,7 @@
 //! is to grade it.
 
 use super::format::Homework;
-use super::homework_grading::{Evidence, Marked, mark_run, mark_wrong_scenario};
+use super::homework_grading::{Marked, mark_run, mark_wrong_scenario};
 use crate::lab::replay::ReplayError;
 use crate::lab::scenario::Expectation;
 use crate::lab::{Reopened, Replay};
@@ -22,8 +22,6 @@ pub(crate) struct Exercise {
     pub edition: Option<Edition>,
     /// The requirements, or `None` if any violation of a guarantee passes.
     homework: Option<Homework>,
-    /// Whether a property that must hold also has to have been tested by the run.
-    evidence: Evidence,
 }
 
 /// Identifies one of the exercises that a talk has had.
@@ -43,12 +41,11 @@ pub(crate) struct Graded {
 
 impl Exercise {
     /// The exercise that any run solves if it violates a guarantee.
-    pub const ANY_VIOLATION: Exercise =
-        Exercise { edition: None, homework: None, evidence: Evidence::Required };
+    pub const ANY_VIOLATION: Exercise = Exercise { edition: None, homework: None };
 
     /// Lists the exercises of the talk with this name or path, starting with its `current` one.
     pub fn all_of(talk: &str, current: Homework) -> Vec<Exercise> {
-        let current = Exercise { homework: Some(current), ..Exercise::ANY_VIOLATION };
+        let current = Exercise { edition: None, homework: Some(current) };
         // Only the built-in talk `silence` has a former exercise.
         if talk != "silence" {
             return vec![current];
@@ -74,7 +71,6 @@ impl Exercise {
             Exercise {
                 edition: Some(Edition { name: "gray-failure", releases: "until 0.3.0" }),
                 homework: Some(former),
-                evidence: Evidence::Optional,
             },
         ]
     }
@@ -91,7 +87,7 @@ impl Exercise {
             return Ok(Graded { marked, has_changed: false });
         }
         let Reopened { session, parted: divergence } = replay.reopen()?;
-        let marked = mark_run(session, homework, self.evidence);
+        let marked = mark_run(session, homework);
         Ok(Graded { marked, has_changed: divergence.is_some() })
     }
 }

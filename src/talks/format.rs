@@ -47,6 +47,9 @@ pub struct Talk {
     /// as well.
     #[serde(default)]
     pub sources: Vec<String>,
+    /// For a talk that was made from a replay, how its run differs from the recorded one.
+    #[serde(skip)]
+    pub replay_notes: Vec<String>,
 }
 
 /// A simulation run (a scenario and a seed) that the steps of a talk display.

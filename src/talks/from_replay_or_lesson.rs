@@ -25,12 +25,15 @@ const RUN_NAME: &str = "run";
 /// # Errors
 /// Fails if the scenario no longer exists or has changed.
 pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
+    let reopened = replay.reopen()?;
+    let replay_notes = reopened.notes();
     let uses_manual_mode = replay.acts.iter().any(|(_, command)| command.sentence().is_some());
     if uses_manual_mode {
-        return Ok(deck::of_script(replay.open()?.to_script(), replay.seed));
+        let talk = deck::of_script(reopened.session.to_script(), replay.seed);
+        return Ok(Talk { replay_notes, ..talk });
     }
 
-    let scenario = replay.scenario.scenario()?;
+    let scenario = reopened.session.scenario().clone();
     let goal = "Review the actions in this run and their effects.".to_owned();
     // Once the user has acted, a title such as "…, no faults" may be false, so use a neutral one.
     let title =
@@ -38,6 +41,7 @@ pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
     Ok(Talk {
         runs: vec![single_run(ScenarioRef::Inline(Box::new(scenario)), replay.seed)],
         beats: command_steps(&title, &replay.acts, replay.clock),
+        replay_notes,
         ..empty_talk(title, goal)
     })
 }
@@ -214,5 +218,6 @@ pub(super) fn empty_talk(title: String, goal: String) -> Talk {
         homework: None,
         discussion: Vec::new(),
         sources: Vec::new(),
+        replay_notes: Vec::new(),
     }
 }

@@ -43,24 +43,15 @@ pub struct Marked {
     pub broke: Vec<&'static str>,
 }
 
-/// Whether a run must have tested a property for the expectation `Held` to be met. A run without
-/// requests, for example, has not tested availability. This is required since release 0.4.0.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Evidence {
-    Required,
-    #[cfg(feature = "terminal")]
-    Optional,
-}
-
 /// Replays a submitted run and grades it. If `homework` is `None`, the run passes if it violates
 /// any guarantee. A run of the wrong scenario fails without being replayed.
 ///
 /// # Errors
-/// Fails if the replay cannot be opened or diverges from the original run.
+/// Fails if the replay cannot be opened.
 pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, ReplayError> {
     match mark_wrong_scenario(replay, homework)? {
         Some(marked) => Ok(marked),
-        None => Ok(mark_run(replay.open()?, homework, Evidence::Required)),
+        None => Ok(mark_run(replay.reopen()?.session, homework)),
     }
 }
 
@@ -76,11 +67,7 @@ pub(super) fn mark_wrong_scenario(
 }
 
 /// Grades a run of the right scenario.
-pub(super) fn mark_run(
-    mut session: Session,
-    homework: Option<&Homework>,
-    evidence: Evidence,
-) -> Marked {
+pub(super) fn mark_run(mut session: Session, homework: Option<&Homework>) -> Marked {
     session.seek(Seek::End);
     let actions: Vec<String> = injected_faults(&session)
         .map(|fault| fault_descriptions::broke(&session, &fault))
@@ -96,7 +83,7 @@ pub(super) fn mark_run(
 
     let reasons = match homework {
         Some(homework) => {
-            let unmet = unmet_requirements(&session, homework, evidence);
+            let unmet = unmet_requirements(&session, homework);
             unmet.into_iter().map(Unmet::into_text).collect()
         }
         None if violated.is_empty() => vec!["The run violates no guarantee.".to_owned()],
@@ -110,7 +97,7 @@ impl Homework {
     /// Returns `None` if a run of the exercise's scenario would pass if it were handed in now.
     /// Otherwise returns what to tell the student.
     pub(crate) fn shortfall(&self, session: &Session) -> Option<String> {
-        let first = unmet_requirements(session, self, Evidence::Required).into_iter().next()?;
+        let first = unmet_requirements(session, self).into_iter().next()?;
         // The student has done nothing yet, so prompt them to start.
         if session.commands().is_empty() {
             return Some("Try something. This row will say what is still missing.".to_owned());
@@ -197,12 +184,10 @@ fn differs_from_builtin(normalized: &Scenario, name: &str) -> bool {
 }
 
 /// Lists the requirements that the run does not meet: first the rules, and then the expectations.
-fn unmet_requirements(session: &Session, homework: &Homework, evidence: Evidence) -> Vec<Unmet> {
+fn unmet_requirements(session: &Session, homework: &Homework) -> Vec<Unmet> {
     let actions = injected_faults(session).count() + switch_changes(session).count();
     let mut rules = broken_rules(session, homework, actions);
-    if evidence == Evidence::Required
-        && let Some(why) = missing_evidence(session, homework)
-    {
+    if let Some(why) = missing_evidence(session, homework) {
         rules.push(format!("The run cannot be judged, because {why}."));
     }
     let mut unmet: Vec<_> = rules.into_iter().map(|rule| Unmet { rule, hint: None }).collect();

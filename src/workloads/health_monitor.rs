@@ -339,9 +339,7 @@ impl Monitor {
         out.note(ClientReport::Returned { call, op, outcome });
 
         // A service has no stored value to check, so only the status of its response counts.
-        // Replays from release 0.7.0 or earlier probe it like a store.
-        let checks_status_only = self.probes_services && !out.has_rules_of_0_7;
-        let progress = if checks_status_only {
+        let progress = if self.probes_services {
             ProbeProgress::of_service(outcome)
         } else {
             ProbeProgress::of_store(probe.expected, outcome)

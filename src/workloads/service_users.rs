@@ -153,9 +153,6 @@ impl OpenRequest {
         if let Some(permit) = self.permit.take() {
             service.balancer().finish_request(permit.node);
             service.breaker.finish(permit, ending, now);
-        } else if let Some(instance) = self.target {
-            // The attempt has timed out and returned its permit, so this result is late.
-            service.breaker.record_late(instance, ending, now);
         }
         self.timeout_failure = None;
     }
@@ -338,11 +335,9 @@ impl Users {
             return; // The response is to an earlier attempt.
         }
         // This attempt may have timed out already. A late success still makes the retry
-        // unnecessary. A late failure is ignored, so that the attempt fails only once. In
-        // recordings up to release 0.7.0, it failed twice.
+        // unnecessary. A late failure is ignored, so that the attempt fails only once.
         let is_late_failure = request.awaits_retry() && outcome.failure().is_some();
-        let ignores_late_failures = !out.has_rules_of_0_7;
-        if is_late_failure && ignores_late_failures {
+        if is_late_failure {
             return;
         }
 
@@ -488,7 +483,6 @@ impl Client for Users {
         out.note(ClientReport::Watches { probe: HEALTH_CHECK_NAME, within });
 
         for dependency in &mut self.dependencies {
-            dependency.breaker.has_rules_of_0_7 = out.has_rules_of_0_7;
             // An instance is taken out of rotation if it sends no health report for `within`. Allow
             // twice that for its first report, which may come a whole check interval late.
             let timeout = Span(dependency.within.0 * 2);

@@ -50,9 +50,11 @@ mod formats {
     mod release_0_5;
     mod release_0_6;
     mod release_0_7;
+    mod release_0_8;
     mod scenario_files;
     mod script_spelling;
     mod stored;
+    mod stored_replays;
     mod user_files;
 }
 

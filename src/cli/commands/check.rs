@@ -385,8 +385,11 @@ fn examine_talk(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
 /// A replay claims only that it reproduces the recorded run.
 fn examine_replay(name: &str, replay: &Replay) -> Result<Vec<String>> {
     set_task(&format!("Replaying {name}"));
-    let divergence = replay.reopen()?.parted;
-    Ok(divergence.iter().map(ToString::to_string).collect())
+    let reopened = replay.reopen()?;
+    if let Some(note) = reopened.session.scenario().retired_switches_note() {
+        print_error(&format_args!("warning: {name}: {note}"));
+    }
+    Ok(reopened.parted.iter().map(ToString::to_string).collect())
 }
 
 fn examine_scenario(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {

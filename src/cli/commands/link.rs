@@ -138,7 +138,11 @@ fn replay_token(replay: &Replay, at: Option<Instant>, seed: Option<u64>) -> Resu
         return Err(message.into());
     }
     Ok(match at {
-        Some(at) => Replay::of(&replay.play_to(at)?).to_token(),
+        Some(at) => {
+            // The new token records today's run, so whoever opens it gets no note.
+            super::run::reopen_with_notes(replay)?;
+            Replay::of(&replay.play_to(at)?).to_token()
+        }
         None => replay.to_token(),
     })
 }

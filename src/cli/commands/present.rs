@@ -120,6 +120,9 @@ pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
     if loaded.talk.beats.is_empty() {
         return Err(format!("{} has no questions or actions to present", loaded.name).into());
     }
+    for note in &loaded.talk.replay_notes {
+        print_error(&format_args!("note: {note}"));
+    }
     Ok(loaded)
 }
 

@@ -26,7 +26,7 @@ use token::BadToken;
 
 use self::token::SCRIPTED_VERSION;
 use super::parse::{Report, options, read_ron, write_ron};
-use super::scenario::{Scenario, builtin, former_rules, read_scenario};
+use super::scenario::{Scenario, builtin, read_scenario};
 use super::{RunCommand, Seek, Session};
 #[doc(hidden)]
 pub use crate::compat::types::lab_replay::*;
@@ -200,19 +200,6 @@ impl Source {
         Source::Whole(Box::new(scenario.clone()))
     }
 
-    /// Like `of`, but also stores a built-in scenario by name if it runs as in an earlier release
-    /// (see `former_rules`), because homework is recognised by that name.
-    fn of_session(session: &Session) -> Source {
-        let scenario = session.scenario();
-        if !former_rules::dropped_rules(scenario).is_empty()
-            && let named @ Source::Embedded { .. } =
-                Source::of(&former_rules::with_current_rules(scenario))
-        {
-            return named;
-        }
-        Source::of(scenario)
-    }
-
     /// Returns the stored scenario, looking it up by name and hash if it is built in.
     ///
     /// # Errors
@@ -275,7 +262,7 @@ impl Replay {
     pub fn of(session: &Session) -> Replay {
         Replay {
             version: if session.has_sentences() { SCRIPTED_VERSION } else { VERSION },
-            scenario: Source::of_session(session),
+            scenario: Source::of(session.scenario()),
             seed: session.seed(),
             acts: session.commands().to_vec(),
             reached: session.frontier().moves,
@@ -367,30 +354,13 @@ impl Replay {
         Ok(())
     }
 
-    /// Replays the run to its saved position and verifies the digest.
+    /// Replays the run up to its saved frontier, rewinds to the saved position, and verifies the
+    /// digest there.
     ///
     /// # Errors
     /// Fails if the scenario is unknown or has changed, or if the run diverges.
     pub fn open(&self) -> Result<Session, ReplayError> {
-        let scenario = self.scenario.scenario()?;
-        let former_scenarios = former_rules::scenarios(&scenario);
-        let error = match self.verify(scenario) {
-            Ok(session) => return Ok(session),
-            Err(error) => error,
-        };
-        // An earlier release may have recorded the replay, so try the rules of each.
-        for former in former_scenarios {
-            if let Ok(session) = self.verify(former) {
-                return Ok(session);
-            }
-        }
-        Err(error)
-    }
-
-    /// Replays the run with this version of its scenario, and fails if it diverges. It simulates up
-    /// to the saved frontier, rewinds to the saved position, and compares the digests there.
-    fn verify(&self, scenario: Scenario) -> Result<Session, ReplayError> {
-        let mut session = self.apply_commands(scenario, Instant(u64::MAX))?;
+        let mut session = self.apply_commands(Instant(u64::MAX))?;
         while session.frontier().moves < self.reached {
             if !session.step() {
                 let moves = session.frontier().moves;
@@ -423,19 +393,14 @@ impl Replay {
     /// # Errors
     /// Fails if the scenario is unknown or has changed.
     pub fn play_to(&self, until: Instant) -> Result<Session, ReplayError> {
-        // Open the replay first, because only its digest shows which release's rules it needs.
-        let scenario = match self.open() {
-            Ok(recorded) => recorded.scenario().clone(),
-            Err(_) => self.scenario.scenario()?,
-        };
-        let mut session = self.apply_commands(scenario, until)?;
+        let mut session = self.apply_commands(until)?;
         session.advance_to(until, MOVES_MAX);
         Ok(session)
     }
 
     /// Starts the run and applies the user's commands up to `until`.
-    fn apply_commands(&self, scenario: Scenario, until: Instant) -> Result<Session, ReplayError> {
-        let mut session = Session::new(scenario, self.seed);
+    fn apply_commands(&self, until: Instant) -> Result<Session, ReplayError> {
+        let mut session = Session::new(self.scenario.scenario()?, self.seed);
         for (at, command) in self.acts.iter().filter(|(at, _)| *at <= until) {
             // Advance to one microsecond before the command's recorded time, because
             // `Session::apply` schedules a command one microsecond ahead.

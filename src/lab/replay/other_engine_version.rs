@@ -16,6 +16,15 @@ pub struct Reopened {
     pub parted: Option<ReplayDivergence>,
 }
 
+impl Reopened {
+    /// Lists what the user must be told about this run: that it has lost a switch, and that it
+    /// differs from the recording.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let retired = self.session.scenario().retired_switches_note();
+        retired.into_iter().chain(self.parted.map(|parted| parted.to_string())).collect()
+    }
+}
+
 /// Reports that a replayed run differs from the recorded one. The exact time of the divergence is
 /// unknown, because a replay stores only one digest, taken at its saved position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +65,7 @@ impl Replay {
     /// Replays the run up to its saved simulated time instead of its saved step count, because step
     /// counts depend on the engine version.
     fn replay_by_time(&self) -> Result<Session, ReplayError> {
-        let mut session = self.apply_commands(self.scenario.scenario()?, Instant(u64::MAX))?;
+        let mut session = self.apply_commands(Instant(u64::MAX))?;
         session.advance_to(self.clock, MOVES_MAX);
 
         let viewed_step = self.moves;

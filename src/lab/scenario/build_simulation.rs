@@ -11,7 +11,7 @@ use super::resolve_service_graph::Names;
 use super::validate::RUN_MAX;
 use super::{
     LatencySpec, Mechanism, NetworkSpec, PlaceSpec, Scenario, TopologySpec, VersionsSpec,
-    former_rules, resolve_service_graph,
+    resolve_service_graph,
 };
 use crate::faults;
 use crate::faults::FaultSpec;
@@ -177,8 +177,7 @@ fn world_with_clients<P: Protocol>(
         seed: if is_scripted { script::SEED } else { seed },
     };
 
-    // To reproduce an old replay, leave out the behaviour that its release did not have yet.
-    let mut world = World::without_rules(setup, &former_rules::dropped_rules(scenario), sink);
+    let mut world = World::new(setup, sink);
     director::prepare(&mut world, scenario.protocol.facts().rules, seed_after_script);
     // Turn the simulator's own safeguards on or off.
     for (mechanism, switch) in [

@@ -1,7 +1,6 @@
 //! The serialized form of a scenario.
 //!
-//! It has one field more than `Scenario`: `script`. `Scenario` is public and cannot get new fields,
-//! so it stores the lines of a script among its `switches`.
+//! It has a field `script`, whose lines `Scenario` stores among its `switches`.
 //!
 //! A *script* is a list of commands that control a run step by step. *Switches* are scheduled
 //! changes to feature toggles.
@@ -11,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::{
     BoundsSpec, CellSpec, DiskSpec, Expectation, LatencySpec, Mechanism, MonitorSpec, NetworkSpec,
     PlannedFault, PlannedSwitch, ProtocolSpec, Scenario, ServiceSpec, TopologySpec, VersionsSpec,
-    WorkloadSpec, default_duration, default_mechanisms, deserialize_node_count, slo,
+    WorkloadSpec, default_duration, default_mechanisms, deserialize_node_count, retired_switches,
+    slo,
 };
 use crate::lab::scenario::script;
 use crate::sim::Span;
@@ -87,6 +87,7 @@ mod optional_network {
 
 impl From<Written> for Scenario {
     fn from(mut written: Written) -> Scenario {
+        let retired_switches = retired_switches::take(&mut written.switches);
         written.switches.extend(written.script.iter().map(|line| script::store(line)));
         let has_network = written.network.is_some();
         let mut scenario = Scenario {
@@ -103,6 +104,7 @@ impl From<Written> for Scenario {
             monitors: written.monitors,
             mechanisms: written.mechanisms,
             switches: written.switches,
+            retired_switches,
             faults: written.faults,
             expect: written.expect,
             slo: written.slo,

@@ -13,12 +13,12 @@ mod default_bound;
 pub(crate) mod expectations;
 mod file_form;
 pub(crate) mod file_with_what_ifs;
-pub(crate) mod former_rules;
 pub(crate) mod headless_run;
 pub(crate) mod ineffective_settings;
 pub(crate) mod mitigations;
 pub mod overrides;
 pub mod resolve_service_graph;
+mod retired_switches;
 pub(crate) mod revisions;
 pub(crate) mod script;
 pub(crate) mod setting_path;
@@ -81,6 +81,9 @@ pub struct Scenario {
     /// Scheduled feature toggle changes: `[(at: "5s", switch: "retry", on: false)]`.
     /// The lines of a `script` are stored here too, under reserved names.
     pub switches: Vec<PlannedSwitch>,
+    /// The switches that the file named, but that no longer exist. They are never written back.
+    #[doc(hidden)]
+    pub retired_switches: Vec<retired_switches::RetiredSwitch>,
     /// Scheduled faults.
     pub faults: Vec<PlannedFault>,
     /// The verdicts that the checked properties are expected to have at the end of the run.
@@ -110,6 +113,7 @@ impl Scenario {
             monitors: Vec::new(),
             mechanisms: default_mechanisms(),
             switches: Vec::new(),
+            retired_switches: Vec::new(),
             faults: Vec::new(),
             expect: Vec::new(),
             slo: slo::Slo::default(),

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use super::{
     BoundsSpec, CellSpec, Expectation, LatencySpec, NetworkSpec, PlannedFault, Scenario,
-    build_simulation, expectations, former_rules, resolve_service_graph, slo, validate_topology,
+    build_simulation, expectations, resolve_service_graph, slo, validate_topology,
 };
 use crate::english;
 use crate::faults::random_schedule::STORMY;
@@ -431,12 +431,12 @@ fn check_switches(scenario: &Scenario) -> Checked {
 
     let available = build_simulation::switches(scenario);
     for (index, planned) in switches.iter().enumerate() {
-        let path = |field| [Field("switches"), Item(index), Field(field)];
+        let path =
+            |field| [Field("switches"), Item(scenario.switch_index_in_file(index)), Field(field)];
         check_before_end(&path("at"), planned.at, scenario.until)?;
 
         let name = planned.switch.as_str();
-        // A switch that restores the behaviour of an earlier release is valid, although not listed.
-        if !available.contains(&name) && !former_rules::is_switch(scenario, planned) {
+        if !available.contains(&name) {
             let message = format!("this run has no switch `{name}`");
             return Err(unknown_name(&path("switch"), message, name, &available));
         }

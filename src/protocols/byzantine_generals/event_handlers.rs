@@ -158,9 +158,7 @@ impl Step<'_> {
     }
 
     fn can_issue(&self) -> bool {
-        // Replays of runs up to release 0.7.0 have no limit on the orders that wait for the disk.
-        let is_disk_keeping_up =
-            self.state.unsent.len() < UNSENT_MAX || self.out.has_rules_of_0_7();
+        let is_disk_keeping_up = self.state.unsent.len() < UNSENT_MAX;
         self.state.in_progress.len() < OPEN_MAX && is_disk_keeping_up
     }
 

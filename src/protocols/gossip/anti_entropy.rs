@@ -150,11 +150,7 @@ impl Step<'_> {
     /// needed. With only one, the lowest keys would starve the rest.
     fn resolve(&mut self, peer: Address, differences: &Differences) {
         let Differences { to_send, to_request } = differences;
-        let mut message_count = to_send.len().max(to_request.len()).div_ceil(UPDATES_MAX);
-        // faultlab 0.7 and earlier sent at most one message. Do so only to replay their recordings.
-        if self.out.has_rules_of_0_7() {
-            message_count = message_count.min(1);
-        }
+        let message_count = to_send.len().max(to_request.len()).div_ceil(UPDATES_MAX);
         self.out.react(Reaction::Compares { differs: message_count > 0 });
 
         for index in 0..message_count {

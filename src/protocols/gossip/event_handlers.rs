@@ -4,8 +4,6 @@
 //! one (`merge`). Either then goes to `store`, which saves it and starts spreading it as a *hot*
 //! rumour. A value together with its version is a `Claim`. A delete is stored as a tombstone, which
 //! the paper calls a *death certificate*.
-//!
-//! `has_rules_of_0_7` selects older behaviour, to replay runs recorded by faultlab 0.7 or earlier.
 
 use super::message::{Batch, Claim, Message, Update, Version};
 use super::state::{Delta, Hot, Item, State};
@@ -259,17 +257,16 @@ impl<'a> Step<'a> {
     /// Returns whether this node keeps an item from its peers until the next round. It never does
     /// so with its own writes, because a key that is written in every round would not spread.
     pub fn withholds(&self, item: &Item) -> bool {
-        // Replays of old recordings make no exception for local writes.
-        let is_local_write = item.claim.version.by == self.state.me && !self.out.has_rules_of_0_7();
+        let is_local_write = item.claim.version.by == self.state.me;
         !is_local_write && self.arrived_this_round(item.learnt)
     }
 
     /// Returns the time by which rounds are counted, normally the wall clock. A fault can set that
     /// clock so far back that it stays at zero, and the round would then never end. Use the
-    /// monotonic clock in that case, except in replays of old recordings.
+    /// monotonic clock in that case.
     fn round_clock(&self) -> Instant {
         match self.out.now() {
-            Instant::ZERO if !self.out.has_rules_of_0_7() => self.out.monotonic(),
+            Instant::ZERO => self.out.monotonic(),
             now => now,
         }
     }

@@ -23,10 +23,8 @@ impl Step<'_> {
     pub fn arm_rumour(&mut self) {
         let spec = &self.gossip.spec;
         // A node keeps its rumours if the user turns the `rumours` setting off. Keep the timer
-        // running then, so that sending resumes once the setting is on again. Replays of runs
-        // recorded by faultlab 0.7 or earlier let the timer stop.
-        let keeps_timer = spec.rumours || !self.out.has_rules_of_0_7();
-        let may_push = !self.state.hot.is_empty() && keeps_timer;
+        // running then, so that sending resumes once the setting is on again.
+        let may_push = !self.state.hot.is_empty();
         let may_pull = spec.rumours && spec.rumour.pulls();
         if (may_push || may_pull) && !self.state.armed {
             self.state.armed = true;

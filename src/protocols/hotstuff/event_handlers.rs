@@ -126,13 +126,7 @@ impl Step<'_> {
     /// Any block that this replica voted for may have a certificate that it has not seen. A later
     /// leader must then extend that block, and only its voters are sure to have its ancestors.
     pub fn save(&mut self) {
-        // Replays of runs from release 0.7.0 or earlier store only the prepared block's ancestors.
-        let stores_all_blocks = !self.out.has_rules_of_0_7();
-        let blocks = if stores_all_blocks {
-            self.state.tree.values().cloned().collect()
-        } else {
-            self.undecided_ancestors(self.state.promise.prepared.as_ref())
-        };
+        let blocks = self.state.tree.values().cloned().collect();
         self.out.save(Delta::Promise(self.state.promise.clone(), blocks));
     }
 

@@ -20,8 +20,6 @@
 //! 1. A timeout vote also counts for every earlier view.
 //! 2. A replica that cannot prove its view to a lagging peer times out in it at once.
 //! 3. A replica stores its view if many have passed without a vote, so that none falls far behind.
-//!
-//! Replays of runs from release 0.7.0 or earlier (`has_rules_of_0_7`) skip these rules.
 
 use std::sync::Arc;
 
@@ -88,9 +86,7 @@ impl Step<'_> {
         let stored_view = self.state.promise.view;
         let lag = self.state.view.saturating_sub(stored_view);
         let lag_max = u64::from(faults_tolerated(self.hotstuff.nodes).max(1));
-        // Replays of runs from release 0.7.0 or earlier leave the stored view as it is.
-        let updates_stored_view = lag > lag_max && !self.out.has_rules_of_0_7();
-        if updates_stored_view {
+        if lag > lag_max {
             let voting_state = &mut self.state.promise;
             voting_state.view = self.state.view - 1;
             voting_state.voted = None;
@@ -180,9 +176,7 @@ impl Step<'_> {
     /// into that view. It then times out at once, because its vote also counts for the sender's.
     fn on_past_timeout_vote(&mut self) {
         let can_prove_view = self.state.entry.is_some();
-        // Replays of runs from release 0.7.0 or earlier do not time out on such a vote.
-        let ignores_past_votes = self.out.has_rules_of_0_7();
-        if can_prove_view || self.state.has_timed_out() || ignores_past_votes {
+        if can_prove_view || self.state.has_timed_out() {
             return self.out.ignore(Reason::Known);
         }
         self.send_timeout_vote();
@@ -200,13 +194,7 @@ impl Step<'_> {
     /// Iterates over the timeout votes that count for `view`. A replica that has timed out in a
     /// later view has left this one too.
     fn timeout_votes_for(&self, view: u64) -> impl Iterator<Item = &Signed<TimeoutVote>> {
-        // Replays of runs from release 0.7.0 or earlier count only the votes for `view` itself.
-        let counts_later_views = !self.out.has_rules_of_0_7();
-        let last_view = if counts_later_views { u64::MAX } else { view };
-        self.state
-            .timeout_votes()
-            .values()
-            .filter(move |vote| (view..=last_view).contains(&vote.value().view))
+        self.state.timeout_votes().values().filter(move |vote| vote.value().view >= view)
     }
 
     /// Advances to the next view if `n - f` replicas have sent timeout votes for this one.

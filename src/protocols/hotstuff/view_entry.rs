@@ -11,7 +11,7 @@
 
 use super::Timer;
 use super::event_handlers::Step;
-use super::message::{Certificate, Entry, Message};
+use super::message::{Entry, Message};
 use crate::sim::{Reaction, Reason, Until};
 
 impl Step<'_> {
@@ -75,30 +75,19 @@ impl Step<'_> {
             return self.out.ignore(Reason::Invalid);
         }
         if view > self.state.view {
-            if !self.proves_view(view, entry.as_ref(), high.as_deref()) {
+            if !self.proves_view(view, entry.as_ref()) {
                 return self.buffer_proposal(from, view, msg);
             }
-            let proof = entry.clone().or_else(|| high.clone().map(Entry::Certified));
             self.state.early = None;
-            self.enter_view(view, proof);
+            self.enter_view(view, entry.clone());
         }
         self.on_prepare(from, view, block, high.as_ref(), branch);
     }
 
-    /// Returns whether the certificates in a proposal prove that `view` has begun.
-    fn proves_view(&self, view: u64, entry: Option<&Entry>, high: Option<&Certificate>) -> bool {
+    /// Returns whether a proposal's `entry` proves that `view` has begun. A prepare certificate is
+    /// no proof: its view may yet succeed, and the next leader must not pull replicas out of it.
+    fn proves_view(&self, view: u64, entry: Option<&Entry>) -> bool {
         let nodes = self.hotstuff.nodes;
-        // The prepare certificate `high` does not show that its view is over. Release 0.7 took it
-        // as proof, which let the next leader pull replicas out of a view that was succeeding. That
-        // rule remains only to replay old runs.
-        let accepts_prepare_certificate = self.out.has_rules_of_0_7();
-        if accepts_prepare_certificate
-            && let Some(high) = high
-            && high.view.checked_add(1) == Some(view)
-            && high.is_proven(nodes, self.quorum())
-        {
-            return true;
-        }
         entry.is_some_and(|entry| entry.view(nodes, self.quorum()) == Some(view))
     }
 

@@ -327,10 +327,8 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Prepared { slot: seq, entry });
         let write_id = self.out.save(Delta::Prepared(certificate));
         // A crash can still undo this commit. With f = 0, the other commits of a quorum are too few
-        // to carry the request into the next view, so the replica waits for its disk. Replays of
-        // runs from release 0.7.0 or earlier do not wait.
-        let waits_for_disk = self.pbft.faults() == 0 && !self.out.has_rules_of_0_7();
-        if waits_for_disk {
+        // to carry the request into the next view, so the replica waits for its disk.
+        if self.pbft.faults() == 0 {
             self.slot(seq).awaited_write = Some(write_id);
         }
         self.cast_vote(Statement { phase: Phase::Commit, view, seq, digest });

@@ -8,8 +8,6 @@
 //! 2. The disk drops a request only when it stores a snapshot that includes the request.
 //! 3. After a restart, the replica replays these requests to rebuild its checkpoints. It uses one
 //!    only if a quorum has signed its digest.
-//!
-//! Replays of runs from release 0.7.0 or earlier (`has_rules_of_0_7`) skip steps 1 and 3.
 
 use super::certificates::{Decision, Opening};
 use super::event_handlers::Step;
@@ -33,9 +31,7 @@ impl Step<'_> {
             }
         }
         // The log cannot be replayed if the snapshot that it continues is corrupt (`diverged`).
-        // Replays of runs from release 0.7.0 or earlier never rebuild checkpoints.
-        let rebuilds_checkpoints = !self.out.has_rules_of_0_7();
-        if !self.state.diverged && rebuilds_checkpoints {
+        if !self.state.diverged {
             self.rebuild_checkpoints(disk);
         }
 
@@ -124,11 +120,6 @@ impl Step<'_> {
     /// Completes the log on disk before this replica signs the checkpoint at `seq`. It writes only
     /// the requests that the replica executed without having voted for them.
     pub(super) fn log_executed_requests(&mut self, seq: u64) {
-        // Replays of runs from release 0.7.0 or earlier leave the log incomplete.
-        if self.out.has_rules_of_0_7() {
-            return;
-        }
-
         let first_seq = seq + 1 - self.pbft.spec.checkpoint_every;
         let mut missing = Vec::new();
         for (_, slot) in self.state.slots.range(first_seq..=seq) {

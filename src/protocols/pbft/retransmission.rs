@@ -21,7 +21,6 @@ use super::event_handlers::Step;
 use super::message::{Message, Order, Phase, Snapshot, Status};
 use super::state::Slot;
 use super::{DECISIONS_MAX, PUSHED_MAX, RELAYED_MAX};
-use crate::mechanisms::rules::RESEND_BACKLOG;
 use crate::sim::{Address, Reaction, Reason};
 
 impl Step<'_> {
@@ -67,12 +66,8 @@ impl Step<'_> {
 
     /// Returns whether lost messages are holding up execution: a request has waited for a whole
     /// interval, although later sequence numbers have been decided.
-    ///
-    /// If the user turns off the rule `RESEND_BACKLOG`, this is always false. A replica then
-    /// resends its votes only while it executes nothing at all.
     fn has_backlog(&self) -> bool {
-        self.out.follows(RESEND_BACKLOG)
-            && self.state.waiting.values().any(|waiting| waiting.late)
+        self.state.waiting.values().any(|waiting| waiting.late)
             && self.state.unexecuted_slots().any(|slot| slot.decided.is_some())
     }
 
@@ -204,12 +199,10 @@ impl Step<'_> {
         let first_seq = status.executed.max(self.state.low_watermark()).saturating_add(1);
         // A replica stops resending its votes once it has a decision, so its peers need the
         // decisions beyond a gap too.
-        let skips_gaps = self.out.follows(RESEND_BACKLOG);
         let decisions: Vec<_> = self
             .state
             .slots
             .range(first_seq..)
-            .take_while(|(_, slot)| skips_gaps || slot.decided.is_some())
             .filter_map(|(_, slot)| slot.decided.clone())
             .take(DECISIONS_MAX)
             .collect();

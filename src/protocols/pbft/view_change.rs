@@ -144,10 +144,8 @@ impl Step<'_> {
         let view = new_view.value().view;
         // If the view timer still waits for a request, the replica missed the view change. Change
         // `watch` to make `update_timers` restart the timer, so that the new primary is not blamed
-        // for the time spent waiting for the old one. Replays of runs from release 0.7.0 or earlier
-        // skip this.
-        let restarts_timer = !self.out.has_rules_of_0_7();
-        if matches!(self.state.watch, Watch::Request(_)) && restarts_timer {
+        // for the time spent waiting for the old one.
+        if matches!(self.state.watch, Watch::Request(_)) {
             self.state.watch = Watch::View(view);
         }
 

@@ -89,11 +89,10 @@ impl PhiAccrual {
 
         let interval = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
         // Record the interval between two heartbeats of the same boot. Only Cassandra's detector
-        // also acts on the first heartbeat of a boot, except in replays of runs recorded by
-        // faultlab 0.7 or earlier.
+        // also acts on the first heartbeat of a boot.
         if arrival == Arrival::Next {
             self.spec.sample(peer, interval);
-        } else if self.spec.detector == Detector::Cassandra && !out.has_rules_of_0_7() {
+        } else if self.spec.detector == Detector::Cassandra {
             self.spec.sample_cassandra_boot(peer, interval);
         }
 

@@ -192,11 +192,8 @@ impl Step<'_> {
         let matched =
             if node == self.state.me { u64::MAX } else { peer.map_or(0, |peer| peer.matched) };
         // Compare with the commit index, because under load even the voters are always more than a
-        // batch behind the end of the log. Versions up to 0.7.0 compared with the end of the log.
-        // That rule remains only to reproduce their recordings.
-        let compares_with_commit = !self.out.has_rules_of_0_7();
-        let target_index =
-            if compares_with_commit { self.state.commit } else { self.state.log.last_index() };
+        // batch behind the end of the log.
+        let target_index = self.state.commit;
         // Require at least one acknowledged entry. Otherwise, while the log is shorter than a
         // batch, a node that has never responded would count as caught up.
         matched > 0 && matched.saturating_add(ENTRIES_MAX) >= target_index

@@ -14,7 +14,6 @@ use super::NEWS_MAX;
 use super::message::{Claim, Health, MembershipUpdate};
 use super::probing::Step;
 use super::state::{Delta, Member};
-use crate::mechanisms::rules::REPEAT_REFUTATION;
 use crate::sim::{Address, Awaited, DecisionKind, ProtocolEvent, Signed};
 
 /// The expiry period of a member that is not suspected.
@@ -71,9 +70,9 @@ impl Step<'_> {
         if incarnation < self.state.incarnation {
             // The claim is already refuted, but the sender has missed the refutation. Perhaps every
             // member has, because lost messages count towards the retransmission limit too. Gossip
-            // it again, unless it is still queued or the `REPEAT_REFUTATION` rule is off.
+            // it again, unless it is still queued.
             let is_queued = self.state.member(me).is_queued_for_gossip();
-            if !is_queued && self.out.follows(REPEAT_REFUTATION) {
+            if !is_queued {
                 self.queue_gossip(me);
             }
         } else if let Some(next) = incarnation.checked_add(1) {

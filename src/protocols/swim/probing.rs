@@ -108,14 +108,12 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Acks a ping. A member that has just restarted is also told of all known failures, except in
-    /// the replay of a run recorded by faultlab 0.7 or earlier.
+    /// Acks a ping. A member that has just restarted is also told of all known failures.
     fn on_ping(&mut self, from: u16, by: u16, number: u64) {
         self.out.react(Reaction::AnswersPing);
         let ack = Body::Ack { target: self.state.me, by, number };
         let is_direct = by == from;
-        let sends_failures = is_direct && self.is_rejoining(number) && !self.out.has_rules_of_0_7();
-        if sends_failures {
+        if is_direct && self.is_rejoining(number) {
             self.send_with_failures(from, ack);
         } else {
             self.send(from, ack);

@@ -93,7 +93,7 @@ impl Step<'_> {
         let rounds =
             [Some(peer_round), Some(self.state.round), self.state.valid_round(), locked_round];
         let is_included = |round| rounds.contains(&Some(round));
-        let peer_may_lack = |vote: &&Signed<Vote>| self.may_lack_vote(peer, peer_round, vote);
+        let peer_may_lack = |vote: &&Signed<Vote>| Self::may_lack_vote(peer, peer_round, vote);
 
         let mut proposals = Vec::new();
         let mut votes = Vec::new();
@@ -115,15 +115,13 @@ impl Step<'_> {
     }
 
     /// Returns whether a peer that is in `peer_round` may be missing `vote`.
-    fn may_lack_vote(&self, peer: Address, peer_round: u64, vote: &Signed<Vote>) -> bool {
+    fn may_lack_vote(peer: Address, peer_round: u64, vote: &Signed<Vote>) -> bool {
         if vote.signer() != peer {
             return true;
         }
         // Even the peer's own vote can be missing: a restart makes it forget its votes of earlier
-        // rounds, which it may need to complete a quorum. Replays of runs from release 0.7.0 or
-        // earlier never send a peer its own votes.
-        let sends_own_votes_back = !self.out.has_rules_of_0_7();
-        sends_own_votes_back && vote.value().round < peer_round
+        // rounds, which it may need to complete a quorum.
+        vote.value().round < peer_round
     }
 
     /// Sends a peer a batch of decided blocks with their commit proofs, starting at height `first`.

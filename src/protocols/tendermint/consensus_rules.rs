@@ -389,11 +389,9 @@ impl Step<'_> {
             || self.state.promise.valid.is_some()
             || self.state.rounds.get(next).is_some();
         // Keep going until `f + 2` rounds (0 to `f + 1`) have failed. Until then, the rounds may
-        // have failed only because their proposers have crashed. Replays of runs from release 0.7.0
-        // or earlier always keep going.
+        // have failed only because their proposers have crashed.
         let has_tried_enough = self.state.round > u64::from(faults_tolerated(self.config.nodes));
-        let never_idles = self.out.has_rules_of_0_7();
-        if has_work || !has_tried_enough || never_idles {
+        if has_work || !has_tried_enough {
             return self.start_round(next);
         }
 

@@ -244,11 +244,9 @@ impl Protocol for Tendermint {
 
             // Restore the stored votes unless their height has since been decided. They are ahead
             // of the chain if corruption has destroyed decided blocks, and must then be kept so
-            // that the validator does not vote again. Replays of runs from release 0.7.0 or earlier
-            // drop them.
+            // that the validator does not vote again.
             state.promise.height = state.height();
-            let is_ahead = disk.promise.height > state.height() && !out.has_rules_of_0_7();
-            if disk.promise.height == state.height() || is_ahead {
+            if disk.promise.height >= state.height() {
                 state.promise = disk.promise.clone();
             }
         }

@@ -29,11 +29,7 @@ impl Step<'_> {
         // Store the previous round's precommits too. This validator may be the only one that
         // received a quorum of them and moved on. Peers skip to a later round only if `f + 1`
         // validators are in it, so they need those precommits to follow.
-        // Replays of runs from release 0.7.0 or earlier do not store them.
-        let stores_precommits = !self.out.has_rules_of_0_7();
-        if let Some(previous) = previous
-            && stores_precommits
-        {
+        if let Some(previous) = previous {
             let precommits = previous.precommits.values().flatten();
             let votes = promise.justifying_votes().iter().chain(precommits).copied().collect();
             promise.set_justifying_votes(votes);

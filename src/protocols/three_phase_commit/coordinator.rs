@@ -169,11 +169,9 @@ impl Step<'_> {
         self.record_outcome(transaction, commit);
 
         let acked: BTreeSet<u16> = no_voter.into_iter().collect();
-        // If the only participant voted NO, no ack would ever end the resending. A run recorded by
-        // faultlab 0.7 or earlier replays without this check.
+        // If the only participant voted NO, no ack would ever end the resending.
         let all_know = acked.len() == usize::from(self.config.participant_count());
-        let skips_sending = all_know && !self.out.has_rules_of_0_7();
-        if skips_sending {
+        if all_know {
             return;
         }
         self.state.telling.insert(transaction, acked);

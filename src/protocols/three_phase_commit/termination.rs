@@ -5,8 +5,7 @@
 //! other participants' states. If none is pre-committed, it aborts. Otherwise it makes them all
 //! pre-commit, and then commits.
 //!
-//! A restarted node does not take over, but asks the others for the outcome. `has_rules_of_0_7`
-//! selects older behaviour, to replay runs recorded by faultlab 0.7 or earlier.
+//! A restarted node does not take over, but asks the others for the outcome.
 //!
 //! A participant is *in doubt* from its YES vote until it learns the outcome, and its transaction
 //! is then in `records.prepared`. `State::obeyed` holds the latest round that it has joined.
@@ -96,14 +95,11 @@ impl Step<'_> {
     /// has joined. The sender may never have heard of that round. Without a reply, it would assume
     /// that this participant has crashed, and decide without it.
     ///
-    /// The original coordinator gets no reply, and nor does any node in the replay of an old
-    /// recording.
+    /// The original coordinator gets no reply.
     pub(super) fn reject_earlier_round(&mut self, node: u16, transaction: CallId, phase: Phase) {
         self.out.ignore(Reason::Superseded);
-        let replies_to_earlier_rounds = !self.out.has_rules_of_0_7();
         if let Some(&joined) = self.state.obeyed.get(&transaction)
             && !self.config.is_coordinator(node)
-            && replies_to_earlier_rounds
         {
             self.send(
                 node,
@@ -293,12 +289,9 @@ impl Step<'_> {
 
     /// Returns the outcome to report to a node that asks. That node may have been down for
     /// thousands of transactions, so `recall` also covers old ones, and presumes an abort if it
-    /// finds no commit. Replays of old recordings consult only the recent outcomes.
+    /// finds no commit.
     pub(super) fn known_outcome(&self, transaction: CallId) -> KnownOutcome {
-        let only_knows_recent = self.out.has_rules_of_0_7();
-        if only_knows_recent {
-            self.state.records.outcomes.of(transaction)
-        } else if self.is_undecided(transaction) {
+        if self.is_undecided(transaction) {
             KnownOutcome::Nothing
         } else {
             self.state.records.outcomes.recall(transaction)

@@ -181,22 +181,16 @@ impl Step<'_> {
     /// for the disk, because that voter's log rules out a commit.
     fn abort_after_no(&mut self, transaction: CallId, refused_by: u16) {
         self.stop_collecting_votes(transaction);
-        self.send_then_log_abort(transaction, Some(refused_by));
+        self.send_then_log_abort(transaction, refused_by);
         self.reject_request(transaction);
     }
 
     /// Aborts because a vote is missing. Every vote may have been YES, so only the coordinator's
     /// log stops a copy of the request from committing after a crash. The participants are
-    /// therefore told only once the abort is durable, except in replays of runs from release 0.7.0
-    /// or earlier.
+    /// therefore told only once the abort is durable.
     fn abort_after_timeout(&mut self, transaction: CallId) {
         self.stop_collecting_votes(transaction);
-        let logs_first = !self.out.has_rules_of_0_7();
-        if logs_first {
-            self.log_then_send_abort(transaction);
-        } else {
-            self.send_then_log_abort(transaction, None);
-        }
+        self.log_then_send_abort(transaction);
         self.reject_request(transaction);
     }
 
@@ -206,9 +200,9 @@ impl Step<'_> {
     }
 
     /// Sends the abort without waiting for the disk, and then logs it.
-    fn send_then_log_abort(&mut self, transaction: CallId, except: Option<u16>) {
+    fn send_then_log_abort(&mut self, transaction: CallId, refused_by: u16) {
         self.out.note(ProtocolEvent::TransactionEnded { transaction, commit: false });
-        self.send_abort(transaction, except);
+        self.send_abort(transaction, Some(refused_by));
         self.log_decision(transaction, Decision::Abort);
     }
 
@@ -270,11 +264,6 @@ impl Step<'_> {
     fn resolve_outcome(&mut self, transaction: CallId) -> Decision {
         if self.state.committed.contains_key(&transaction) {
             return Decision::Commit;
-        }
-        // Replays of runs from release 0.7.0 or earlier presume an abort at once, and do not log
-        // it.
-        if self.out.has_rules_of_0_7() {
-            return Decision::Abort;
         }
         match self.state.records.outcomes.of(transaction) {
             // The outcome is still known for a while after the last acknowledgement.

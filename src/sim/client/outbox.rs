@@ -49,8 +49,6 @@ pub struct ClientOutbox {
     /// The events from `trace`. They are kept out of `effects`, because an effect's random values
     /// depend on its position in that list.
     call_events: Vec<CallEvent>,
-    /// Whether the run must behave as it did up to 0.7.0, to match its recording.
-    pub(crate) has_rules_of_0_7: bool,
 }
 
 impl ClientOutbox {
@@ -63,7 +61,6 @@ impl ClientOutbox {
             random_draws: 0,
             effects: Vec::new(),
             call_events: Vec::new(),
-            has_rules_of_0_7: false,
         }
     }
 

@@ -13,14 +13,10 @@
 
 /// A pong, or a rejection that the kernel sends in the protocol's place.
 pub(super) const RESPONSE: u64 = 0;
-/// The delay of a duplicate, in runs recorded with release 0.7.0 or earlier.
-pub(super) const FORMER_DUPLICATE_DELAY: u64 = 1;
 /// Whether a link fault duplicates the message.
 pub(super) const LINK_DUPLICATES: u64 = 2;
 /// Whether a link fault reorders the message.
 pub(super) const LINK_REORDERS: u64 = 3;
-/// The delay of a reordered message, in runs recorded with release 0.7.0 or earlier.
-pub(super) const FORMER_REORDER_DELAY: u64 = 4;
 /// Whether an omission fault drops the message at its sender.
 pub(super) const SEND_OMISSION: u64 = 5;
 /// Whether an omission fault drops the message at its receiver.

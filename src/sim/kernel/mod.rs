@@ -42,7 +42,6 @@ use super::model::failure_domains::Topology;
 use super::model::network::{Network, Overlays};
 use super::model::node_runtime_state::Node;
 use super::model::work_queue::Service;
-use super::protocol::outbox::RULES_AFTER_0_7;
 use super::rng::{Identity, KeyedRng, mix};
 use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::{Instant, Span};
@@ -200,8 +199,6 @@ impl Kernel {
             names: None,
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
-        // Runs that were recorded with release 0.7.0 replay without the later corrections.
-        kernel.client_outbox.has_rules_of_0_7 = !kernel.program.follows(RULES_AFTER_0_7);
         for node in kernel.node_addresses() {
             kernel.start_node(node, Causes::new(), sink);
         }

@@ -24,7 +24,6 @@ use crate::sim::injection::fault_primitive::Direction;
 use crate::sim::model::network::Overlay;
 use crate::sim::model::node_runtime_state::{HeldMessage, SendCauses};
 use crate::sim::names::MessageSnapshot;
-use crate::sim::protocol::outbox::RULES_AFTER_0_7;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::{Instant, Span};
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSink};
@@ -177,10 +176,9 @@ impl Kernel {
     fn overtakes_slow_disk(&self, envelope: &Envelope) -> bool {
         let node = &self.nodes[envelope.from.index()];
         // A delayed write can outlast its fault, and heartbeats must not start to wait for it when
-        // the fault is healed. Runs recorded with release 0.7.0 lack this correction.
+        // the fault is healed.
         let is_disk_slow = node.faults.latest_write_fault().is_some()
-            || (node.last_synced < node.last_delayed_write
-                && self.program.follows(RULES_AFTER_0_7));
+            || node.last_synced < node.last_delayed_write;
         is_disk_slow && self.is_liveness_probe(envelope)
     }
 
@@ -377,27 +375,14 @@ impl Kernel {
 
         if is_reordered {
             let longest = Span(latency.longest().0 * REORDER_LATENCIES);
-            let key = self.extra_delay_identity(identity, draws::FORMER_REORDER_DELAY);
-            delay = delay + rng.span(key, Purpose::Reorder, &(Span(1)..=longest));
+            delay = delay + rng.span(identity.redraw(), Purpose::Reorder, &(Span(1)..=longest));
         }
         let at = self.now + delay;
         let mut duplicate_at = None;
         if is_duplicated {
-            let key = self.extra_delay_identity(identity, draws::FORMER_DUPLICATE_DELAY);
-            duplicate_at = Some(at + latency.draw(rng, key, Purpose::Latency));
+            duplicate_at = Some(at + latency.draw(rng, identity.redraw(), Purpose::Latency));
         }
         DeliveryOutcome::Arrives { at, duplicate_at, delayed_by }
-    }
-
-    /// Returns the key for drawing the extra delay of a reordered or duplicated message. To
-    /// reproduce runs recorded with release 0.7.0 or earlier, uses the child at `former_index`,
-    /// which one of the receiver's effects may share.
-    fn extra_delay_identity(&self, message: Identity, former_index: u64) -> Identity {
-        if self.program.follows(RULES_AFTER_0_7) {
-            message.redraw()
-        } else {
-            message.child(former_index)
-        }
     }
 }
 

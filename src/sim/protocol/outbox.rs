@@ -35,10 +35,6 @@ use crate::sim::kernel::host::{HostEffect, MessageHandle, StepContext, TimerKey}
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::time::{Instant, Span};
 
-/// The name of the rule that covers all corrections since release 0.7.0 that change ordinary runs.
-/// It is off only in the runs that were recorded without them.
-pub(crate) const RULES_AFTER_0_7: &str = "rules_after_0_7";
-
 /// Collects the effects (messages, writes and timers) that a node produces while it handles one
 /// event.
 #[derive(Debug)]
@@ -158,11 +154,6 @@ impl<P: Protocol> Outbox<P> {
     /// off to show what breaks without it, such as Paxos's check of an acceptor's promise.
     pub(crate) fn follows(&self, rule: &str) -> bool {
         !self.rules_off.contains(&rule)
-    }
-
-    /// Returns whether the run must behave as it did up to 0.7.0, to match its recording.
-    pub(crate) fn has_rules_of_0_7(&self) -> bool {
-        !self.follows(RULES_AFTER_0_7)
     }
 
     /// Signs a value as this node.

@@ -194,6 +194,7 @@ impl File {
             homework: self.homework.clone(),
             discussion: self.discussion.clone(),
             sources: self.sources.clone(),
+            replay_notes: Vec::new(),
         }
     }
 

@@ -11,7 +11,7 @@ use ratatui::layout::Rect;
 use super::small_window::Notice;
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_state::*;
-use crate::lab::{Names, Session, read_ron};
+use crate::lab::{Names, Reopened, Session, read_ron};
 use crate::sim::script::directive::Payload;
 use crate::talks::format::Homework;
 use crate::tui::app::controllers;
@@ -231,13 +231,19 @@ impl State {
             }
             Start::Replay { session, name } => self.open_run_paused(*session, name),
             Start::Reopened { session, name, parted } => {
-                self.open_run_paused(*session, name);
-                self.say(parted.to_string());
+                let reopened = Reopened { session: *session, parted: Some(parted) };
+                let notes = reopened.notes();
+                self.open_run_paused(reopened.session, name);
+                self.say(notes.join("; "));
             }
             Start::Talk(presenter) => {
                 let stop = presenter.stop;
+                let notes = presenter.talk.replay_notes.join("; ");
                 self.show = Some(presenter);
                 controllers::navigate_talk::jump_to(self, stop);
+                if !notes.is_empty() {
+                    self.say(notes);
+                }
             }
             Start::Lesson(name) => controllers::drive_lesson::open(self, &name),
             Start::Incident { incident, run } => {
@@ -297,6 +303,9 @@ impl State {
         lab.skip_script_setup();
 
         self.make_way_for_run();
+        if let Some(note) = lab.session().scenario().retired_switches_note() {
+            self.say(note);
+        }
         self.lab = Some(Box::new(lab));
         self.place = OpenScreen::Lab;
         self.clear_overlay();

@@ -61,14 +61,12 @@ impl RegisterClient {
         let Some(request) = self.open.get(&call.serial) else { return };
         // The request's permit covers this result only if it is for the same transmission and the
         // same circuit. Any other result is late, such as a response that arrives after a retry was
-        // sent. The breaker ignores late results, except when it replays a 0.7.0 recording.
+        // sent. The breaker ignores late results.
         let circuit = self.breaker.circuit(node);
         let is_awaited = request.transmission == call.attempt
             && request.permit.is_some_and(|permit| self.breaker.circuit(permit.node) == circuit);
         if is_awaited {
             self.return_permit(call.serial, ending, out);
-        } else if let Some(state) = self.breaker.record_late(node, ending, out.now()) {
-            self.note_circuit(node, call, state, out);
         }
     }
 

@@ -450,7 +450,6 @@ fn jittered_interval(interval: Span) -> RangeInclusive<Span> {
 
 impl Client for RegisterClient {
     fn boot(&mut self, out: &mut ClientOutbox) {
-        self.breaker.has_rules_of_0_7 = out.has_rules_of_0_7;
         let first = out.draw(&(1..=u64::from(self.node_count.max(1))));
         self.rotation.begin(Address::Node(first as u16));
         if let Some(interval) = self.mean_interval {

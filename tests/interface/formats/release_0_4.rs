@@ -1,9 +1,7 @@
 //! Opens what release 0.4.0 wrote or came with, as users who kept or copied it would.
 
-use faultlab::lab::replay::Digest;
-use faultlab::lab::{Replay, Session, read_described};
+use faultlab::lab::Replay;
 use faultlab::lessons::Progress;
-use faultlab::sim::Instant;
 
 use super::stored::{self, open_lesson, progress_of};
 use crate::common::text;
@@ -27,29 +25,16 @@ fn its_saved_script_still_acts() {
 
 #[test]
 #[ignore = "slow"]
-fn its_pbft_tokens_verify_and_can_be_saved_again() {
-    let mut changed = 0;
+fn its_pbft_tokens_open_and_can_be_saved_again() {
     for line in stored::read("3807767d/pbft-tokens.txt").lines() {
         let (name, digest, replay) = stored::parse_token_line(line);
-        let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        let session = stored::reopen(name, digest, &replay);
         assert_eq!(replay.play_to(replay.clock).expect(name).digest(), session.digest(), "{name}");
 
         let saved = Replay::from_token(&Replay::of(&session).to_token()).expect(name);
         assert_eq!(saved.name(), replay.name());
         assert_eq!(saved.open().expect(name).digest(), session.digest(), "{name}");
-
-        let digest_of = |scenario| {
-            let mut rerun = Session::new(scenario, replay.seed);
-            rerun.advance_to(Instant(replay.clock.0), u64::MAX);
-            rerun.digest()
-        };
-        let file = read_described(name, &session.scenario().to_ron()).expect(name);
-        assert_eq!(digest_of(file.scenario), session.digest(), "{name}");
-        let today = digest_of(replay.scenario.scenario().expect(name));
-        changed += usize::from(today != session.digest());
     }
-    assert!(changed > 0, "no token needs the former rules");
 }
 
 #[test]

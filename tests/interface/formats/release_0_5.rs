@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use faultlab::lab::replay::{Digest, Replay};
+use faultlab::lab::replay::Replay;
 use faultlab::lessons::LessonProgress;
 use faultlab::talks::{Phase, SavedTalk, read_talk};
 
@@ -17,7 +17,7 @@ fn progress(lesson: &str) -> Result<LessonProgress, String> {
 }
 
 #[test]
-fn its_replays_and_tokens_open_with_their_digests() {
+fn its_replays_and_tokens_open_with_their_actions() {
     stored::assert_run_opens("b5197a8c/", "c2e923099a92da6e", 2);
     stored::assert_run_opens("b5197a8c/manual-", "9ab290b204e65989", 8);
 }
@@ -29,28 +29,28 @@ fn its_saved_script_still_acts() {
 
 #[test]
 #[ignore = "slow"]
-fn its_token_for_each_protocol_opens_with_its_digest() {
+fn its_token_for_each_protocol_opens_with_its_actions() {
     let tokens = stored::read("b5197a8c/protocol-tokens.txt");
     assert_eq!(tokens.lines().count(), 14);
     for line in share(tokens.lines()) {
         let (name, digest, replay) = stored::parse_token_line(line);
-        let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        let session = stored::reopen(name, digest, &replay);
         assert_eq!(session.commands().len(), 1, "{name}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn its_swim_runs_with_a_lost_refutation_verify_and_can_be_shared_again() {
+fn its_swim_runs_with_a_lost_refutation_open_and_can_be_shared_again() {
     let file =
         Replay::from_ron("replay", &stored::read("b5197a8c/swim-replay.ron")).expect("valid");
     let tokens = stored::read("b5197a8c/swim-tokens.txt");
     let runs = tokens.lines().map(stored::parse_token_line);
     for (name, digest, replay) in runs.chain([("the file", "a247d77208ad1dd9", file)]) {
-        let token = Replay::of(&replay.open().expect(name)).to_token();
-        let session = Replay::from_token(&token).and_then(|it| it.open()).expect(name);
-        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        let session = stored::reopen(name, digest, &replay);
+        let token = Replay::of(&session).to_token();
+        let shared = Replay::from_token(&token).and_then(|it| it.open()).expect(name);
+        assert_eq!(shared.digest(), session.digest(), "{name}");
     }
 }
 

@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::PathBuf;
 
-use faultlab::lab::replay::Digest;
 use faultlab::lessons::{self, LessonProgress, Tutor};
 use faultlab::talks::{Phase, SavedTalk, read_talk};
 use faultlab::tui::Theme;
@@ -21,13 +20,13 @@ fn progress(lesson: &str) -> Result<LessonProgress, String> {
 
 #[test]
 #[ignore = "slow"]
-fn its_run_with_both_experiments_opens_with_its_digest() {
+fn its_run_with_both_experiments_opens_with_its_actions() {
     stored::assert_run_opens("50805874/experiments-", "070d233b0cda34ff", 3);
 }
 
 #[test]
 #[ignore = "slow"]
-fn its_run_that_wipes_a_crashed_node_opens_with_its_digest() {
+fn its_run_that_wipes_a_crashed_node_opens_with_its_actions() {
     stored::assert_run_opens("50805874/wipe-", "b6af4a1ec2cf59d0", 3);
 }
 
@@ -39,13 +38,12 @@ fn its_manual_run_opens_as_a_replay_and_as_a_script() {
 
 #[test]
 #[ignore = "slow"]
-fn its_experiments_on_each_protocol_open_with_their_digests() {
+fn its_experiments_on_each_protocol_open_with_their_actions() {
     let tokens = stored::read("50805874/experiment-tokens.txt");
     assert_eq!(tokens.lines().count(), 14);
     for line in share(tokens.lines()) {
         let (name, digest, replay) = stored::parse_token_line(line);
-        let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        let session = stored::reopen(name, digest, &replay);
         // In these runs, the first fault ends without a command to heal it.
         let commands = if matches!(name, "swim" | "paxos" | "two-phase-commit") { 2 } else { 3 };
         assert_eq!(session.commands().len(), commands, "{name}");

@@ -1,6 +1,5 @@
 //! Opens what release 0.7.0 wrote or came with, as users who kept or copied it would.
 
-use faultlab::lab::replay::Digest;
 use faultlab::lab::scenario::Expectation;
 use faultlab::lab::{Reopened, Replay};
 
@@ -13,28 +12,27 @@ fn assert_each_opens(file: &str, runs: usize, commands: usize) {
     assert_eq!(tokens.lines().count(), runs);
     for line in tokens.lines() {
         let (name, digest, replay) = stored::parse_token_line(line);
-        let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        let session = stored::reopen(name, digest, &replay);
         assert_eq!(session.commands().len(), commands, "{name}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn its_restarts_of_each_protocol_open_with_their_digests() {
+fn its_restarts_of_each_protocol_open_with_their_actions() {
     assert_each_opens("35383d54/restart-tokens.txt", 14, 2);
 }
 
 #[test]
 #[ignore = "slow"]
-fn its_runs_with_duplicated_messages_open_with_their_digests() {
+fn its_runs_with_duplicated_messages_open_with_their_actions() {
     assert_each_opens("35383d54/duplicate-tokens.txt", 14, 0);
     stored::assert_run_opens("35383d54/duplicates-", "447f2cb80ea9b42c", 1);
 }
 
 #[test]
 #[ignore = "slow"]
-fn its_service_graphs_and_breakers_open_with_their_digests() {
+fn its_service_graphs_and_breakers_open_with_their_actions() {
     assert_each_opens("35383d54/graph-tokens.txt", 18, 0);
     assert_each_opens("35383d54/breaker-tokens.txt", 3, 0);
     assert_each_opens("35383d54/full-pool-tokens.txt", 1, 0);

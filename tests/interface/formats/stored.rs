@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use faultlab::lab::Replay;
 use faultlab::lab::replay::Digest;
+use faultlab::lab::{Replay, Session};
 use faultlab::lessons::{self, LessonProgress, Progress, Tutor};
 use faultlab::tui::{Options, Start, State};
 
@@ -38,13 +38,21 @@ pub fn assert_check_exits_with(code: i32, file: &Path) {
     assert_eq!(output.status.code(), Some(code), "{}: {output:?}", file.display());
 }
 
+/// Opens a run, which must say so if it no longer has the recorded `digest`. `stored_replays` lists
+/// the runs that may differ.
+pub fn reopen(name: &str, digest: &str, replay: &Replay) -> Session {
+    let reopened = replay.reopen().unwrap_or_else(|error| panic!("{name}: {error}"));
+    let differs = Digest(reopened.session.digest()).to_string() != digest;
+    assert_eq!(reopened.parted.is_some(), differs, "{name}");
+    reopened.session
+}
+
 /// Opens a run from both `{prefix}replay.ron` and `{prefix}token.txt`.
 pub fn assert_run_opens(prefix: &str, digest: &str, commands: usize) {
     let file = Replay::from_ron("replay", &read(&format!("{prefix}replay.ron")));
     let token = Replay::from_token(&read(&format!("{prefix}token.txt")));
     for replay in [file, token] {
-        let session = replay.and_then(|it| it.open()).unwrap_or_else(|it| panic!("{it}"));
-        assert_eq!(Digest(session.digest()).to_string(), digest);
+        let session = reopen(prefix, digest, &replay.unwrap_or_else(|error| panic!("{error}")));
         assert_eq!(session.commands().len(), commands);
     }
 }

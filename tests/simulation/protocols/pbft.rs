@@ -188,18 +188,17 @@ fn half_of_the_requests_are_served_around_a_partition_on_a_lossy_network() {
     }
 }
 
-/// Without the resending of backlogs, this run commits to its end, but too late for any client.
+/// Without the resending of backlogs, this run would commit to its end, but too late for any client.
 #[test]
 #[ignore = "slow"]
-fn a_cluster_that_commits_but_responds_to_no_client_has_stalled() {
+fn a_cluster_with_a_backlog_responds_to_its_clients_again() {
     let rest = r#"network: (loss: 0.25, duplicate: 0.05, reorder: 0.05), until: "16s",
-        bounds: (progress_within: "5s"), switches: [(at: "0s", switch: "resend_backlog", on: false)],
+        bounds: (progress_within: "5s"),
         faults: [(id: "lie", at: "1315ms", fault: Lie(nodes: Node("n3"), says: Denial)),
                  (id: "cut", at: "2s", until: "5s",
                   fault: Partition(kind: CannotReceive, isolate: Nodes(["n1", "n2"])))]"#;
     let scenario = scenario(5, rest);
     let traffic = Traffic::of(&scenario, 5, Span::secs(3)..scenario.until);
-    assert_eq!(traffic.served, 0);
-    let found = judgement(&scenario, &traffic.verdicts);
-    assert_eq!((found.state, found.property), (State::Stalled, Some("progress")));
+    assert!(traffic.served > 0);
+    assert_eq!(judgement(&scenario, &traffic.verdicts).state, State::Held);
 }

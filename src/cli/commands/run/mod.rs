@@ -17,7 +17,7 @@ use std::process::ExitCode;
 
 use self::json::print_json;
 use self::many_seeds::run_with_seeds;
-pub(super) use self::simulation::{FinishedRun, run_to_end};
+pub(super) use self::simulation::{FinishedRun, reopen_with_notes, run_to_end};
 use self::text::{print_incident, print_report, print_unfinished};
 use crate::cli::output::trace_json;
 use crate::cli::protective_defaults::{self, ProtectiveDefault};

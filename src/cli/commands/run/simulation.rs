@@ -37,16 +37,20 @@ pub(crate) fn run_to_end(
         }
         RunSource::Replay(replay) => {
             let name = replay.name().unwrap_or("replay").to_owned();
-            let Reopened { session, parted: divergence } = replay.reopen()?;
+            let Reopened { session, parted: divergence } = reopen_with_notes(&replay)?;
             let session = finish_replay(&replay, session, until)?;
-            // A replay that diverges from the recorded run is still usable, so print a note and
-            // continue.
-            if let Some(divergence) = divergence {
-                print_error(&format_args!("note: {divergence}"));
-            }
             Ok(FinishedRun { name, session, divergence, what_if: Vec::new(), limit_error: None })
         }
     }
+}
+
+/// Opens a replay. If it no longer runs as it was recorded, says so and continues.
+pub(crate) fn reopen_with_notes(replay: &Replay) -> Result<Reopened> {
+    let reopened = replay.reopen()?;
+    for note in reopened.notes() {
+        print_error(&format_args!("note: {note}"));
+    }
+    Ok(reopened)
 }
 
 /// Plays a reopened replay to its recorded end, or to `until`.

@@ -80,6 +80,12 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
         let expected = "a fraction below 1, such as 0.01 for 1%";
         problems.push(Problem::at(&path, "this loss rate drops every message", expected));
     }
+    if let Some(first) = scenario.retired_switches.first()
+        && let Some(note) = scenario.retired_switches_note()
+    {
+        let path = [Field("switches"), Item(first.index), Field("switch")];
+        problems.push(Problem::at(&path, note, "a list without such entries"));
+    }
     problems.extend(unused_mechanisms(scenario));
     if let Some(problem) = omitted_idempotency(scenario, text) {
         problems.push(problem);

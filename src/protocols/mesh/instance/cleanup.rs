@@ -48,16 +48,9 @@ impl Step<'_> {
         }
 
         // Return the permit first: the connection passes to a waiting attempt at once, and the
-        // breaker must know this result before it decides on that attempt. Replays from release
-        // 0.7.0 or earlier use this order only for a cancelled attempt.
-        let returns_permit_first = !self.out.has_rules_of_0_7() || end == AttemptEnd::Cancelled;
-        if returns_permit_first {
-            self.return_permit(attempt, end);
-            self.end_use_of_pool(id, attempt, end);
-        } else {
-            self.end_use_of_pool(id, attempt, end);
-            self.return_permit(attempt, end);
-        }
+        // breaker must know this result before it decides on that attempt.
+        self.return_permit(attempt, end);
+        self.end_use_of_pool(id, attempt, end);
         Some(attempt)
     }
 
@@ -70,9 +63,7 @@ impl Step<'_> {
     pub(super) fn cancel_attempt(&mut self, id: u32) {
         let Some(attempt) = self.state.attempts.get_mut(&id) else { return };
         let is_trial = matches!(attempt.stage, Stage::Sent(permit) if permit.is_trial);
-        // Replays from release 0.7.0 or earlier cancel the trial too.
-        let detaches_trial = !self.out.has_rules_of_0_7();
-        if is_trial && detaches_trial {
+        if is_trial {
             attempt.job = NO_JOB;
             attempt.hedge_partner = None;
             self.out.disarm(Timer::Hedge(id));
@@ -149,21 +140,6 @@ impl Step<'_> {
                 self.cancel_attempt(attempt);
             }
         }
-        self.remove_job(id)
-    }
-
-    /// Ends the job of a probe that has timed out, and cancels its calls. Replays from release
-    /// 0.7.0 or earlier leave the calls running.
-    pub(super) fn end_probe_job(&mut self, id: u32) {
-        let cancels_calls = !self.out.has_rules_of_0_7();
-        if cancels_calls {
-            self.end_job(id);
-        } else {
-            self.remove_job(id);
-        }
-    }
-
-    fn remove_job(&mut self, id: u32) -> Option<Job> {
         let job = self.state.jobs.remove(&id)?;
         for &dependency in &job.held_connections {
             self.release_connection(dependency);
@@ -206,11 +182,8 @@ impl Step<'_> {
         self.state.connections.close_all();
         *self.running_probe(ProbeKind::Readiness) = None;
         *self.running_probe(ProbeKind::Liveness) = None;
-        // Circuits and retry budgets are lost with the process, except in replays from release
-        // 0.7.0 or earlier.
-        if !self.out.has_rules_of_0_7() {
-            self.reset_breakers_and_budgets();
-        }
+        // Circuits and retry budgets are lost with the process.
+        self.reset_breakers_and_budgets();
     }
 
     /// Closes all circuits and refills all retry budgets, as they are in a new process.

@@ -104,11 +104,10 @@ impl<'a> Step<'a> {
     }
 
     /// Returns whether a probe needs a timer of its own. If the probe is a single call, that call's
-    /// timeout suffices. In recordings up to release 0.7.0 (`has_rules_of_0_7`), a probe of several
-    /// calls had no timer either.
+    /// timeout suffices.
     fn has_own_timeout(&self, probe: ProbeKind) -> bool {
         let spec = self.probe_spec(probe);
-        let has_several_calls = spec.depends_on.len() > 1 && !self.out.has_rules_of_0_7();
+        let has_several_calls = spec.depends_on.len() > 1;
         spec.uses_worker || spec.sends_request || has_several_calls
     }
 
@@ -166,7 +165,7 @@ impl<'a> Step<'a> {
     pub(super) fn abort_probe(&mut self, probe: ProbeKind) {
         let Some(id) = self.running_probe(probe).take() else { return };
         let why = self.probe_timeout_failure(probe, id);
-        self.end_probe_job(id);
+        self.end_job(id);
         self.finish_probe(probe, Some(why));
     }
 

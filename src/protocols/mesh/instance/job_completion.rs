@@ -15,7 +15,7 @@ impl Step<'_> {
         let is_served = result.unwrap_or(Answer::Failed).serves();
 
         // A cache hit never reaches the dependencies, and so refreshes nothing.
-        if is_served && job.has_reached_dependencies() && self.fills_cache(origin) {
+        if is_served && job.has_reached_dependencies() && Self::fills_cache(origin) {
             self.update_cache(origin);
         }
         self.deliver_result(id, origin, result);
@@ -23,12 +23,8 @@ impl Step<'_> {
 
     /// Returns whether a job's success refreshes the cache. A probe or a lease renewal does not
     /// refresh it, because it may call only dependencies whose responses are not cached.
-    fn fills_cache(&self, origin: WorkOrigin) -> bool {
-        if origin.is_request() || origin == WorkOrigin::CacheRevalidation {
-            return true;
-        }
-        // In replays from release 0.7.0 or earlier, every job refreshes the cache.
-        self.out.has_rules_of_0_7()
+    fn fills_cache(origin: WorkOrigin) -> bool {
+        origin.is_request() || origin == WorkOrigin::CacheRevalidation
     }
 
     fn deliver_result(&mut self, id: u32, origin: WorkOrigin, result: Result<Answer, FailedCall>) {

@@ -53,9 +53,7 @@ impl Step<'_> {
             self.state.phase = Phase::Standby;
             self.report_event(InstanceEvent::Standby);
             // Callers may still be sending requests to the process that ran before the restart.
-            // Replays from release 0.7.0 or earlier do not tell them to stop.
-            let announces_standby = !self.out.has_rules_of_0_7();
-            if is_restart && announces_standby {
+            if is_restart {
                 self.announce_leaving();
             }
         } else if is_restart && self.service.spec.startup > Span::ZERO {
@@ -68,11 +66,9 @@ impl Step<'_> {
     /// Resumes an instance after it was stopped by a command or stuck in a crash loop. It goes
     /// through its start-up time, if it has one, and otherwise resumes its background work at once.
     pub(super) fn start_after_repair(&mut self) {
-        // Replays from release 0.7.0 or earlier do not resume the background work here.
-        let resumes_at_once = !self.out.has_rules_of_0_7();
         if self.service.spec.startup > Span::ZERO && self.state.phase != Phase::Standby {
             self.enter_starting_phase(Span::ZERO);
-        } else if self.state.is_serving() && resumes_at_once {
+        } else if self.state.is_serving() {
             self.deliver_messages();
             self.request_missing_lease();
         }
@@ -121,11 +117,8 @@ impl Step<'_> {
             WorkOrigin::User(call, _) => Some(call.client),
             _ => origin.instance(),
         };
-        // Replays from release 0.7.0 or earlier send no reminder.
-        let sends_reminders = !self.out.has_rules_of_0_7();
         if let Some(caller) = caller
             && self.service.callers.contains(&caller)
-            && sends_reminders
         {
             self.out.send(caller, Message::Leaving);
         }
@@ -152,10 +145,9 @@ impl Step<'_> {
 
         // Tell the callers to stop sending requests, unless the new process is ready at once. In
         // that case the announcement could arrive after its first health report, and so remove a
-        // healthy instance. Replays from release 0.7.0 or earlier announce it even then.
-        let always_announces = self.out.has_rules_of_0_7();
+        // healthy instance.
         let downtime = backoff + self.service.spec.startup;
-        if downtime > Span::ZERO || always_announces {
+        if downtime > Span::ZERO {
             self.announce_leaving();
         } else {
             self.disconnect_from_dependencies();

@@ -144,11 +144,6 @@ impl Step<'_> {
     /// Returns the index of the first dependency that messages are delivered to, skipping any that
     /// is configured with zero calls per request.
     fn first_consumer(&self) -> usize {
-        // Replays from release 0.7.0 or earlier take the first dependency, even if it is never
-        // called.
-        if self.out.has_rules_of_0_7() {
-            return 0;
-        }
         let mut call_order = self.service.call_order.iter().copied();
         call_order
             .find(|&dependency| !self.service.dependency_spec(dependency).times.is_never())
@@ -162,10 +157,6 @@ impl Step<'_> {
         let healthy = state.balancer.ready() as u32;
         if healthy > 0 {
             return healthy * workers_per_instance;
-        }
-        // Replays from release 0.7.0 or earlier count only the workers of healthy instances.
-        if self.out.has_rules_of_0_7() {
-            return 0;
         }
 
         // No instance is healthy, but a panic threshold, a fallback or `optional` still lets
@@ -238,11 +229,7 @@ impl Step<'_> {
     /// Records the failure of one attempt to deliver message `id`. An error or a timeout means that
     /// a consumer may have received it.
     pub(super) fn on_delivery_attempt_failed(&mut self, id: u64, why: CallFailure) {
-        // Replays from release 0.7.0 or earlier do not record single attempts.
-        let tracks_attempts = !self.out.has_rules_of_0_7();
-        if let Some(delivery) = self.state.backlog.in_flight.get_mut(&id)
-            && tracks_attempts
-        {
+        if let Some(delivery) = self.state.backlog.in_flight.get_mut(&id) {
             delivery.was_attempted |= matches!(why, CallFailure::Error | CallFailure::Timeout);
         }
     }

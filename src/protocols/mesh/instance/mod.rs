@@ -63,10 +63,6 @@ impl<'a> Step<'a> {
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
         // The incarnation grows with each crash, so each process gets its own range of IDs.
         self.state.set_last_id(self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS);
-        // Tell the circuit breakers whether this run replays a recording from 0.7.0 or earlier.
-        for dependency_state in self.state.dependency_states_mut() {
-            dependency_state.breaker.has_rules_of_0_7 = self.out.has_rules_of_0_7();
-        }
 
         let spec = &self.service.spec;
         // Run health checks only if something uses the result: callers route by it, and for a team
@@ -152,17 +148,12 @@ impl<'a> Step<'a> {
     /// Handles a request from a user or a monitor. Every client of the simulator sends key-value
     /// operations, so a user packs the request's type (such as `checkout`) and deadline into `op`.
     fn on_client_request(&mut self, call: CallId, op: Op) {
-        if self.sends_untyped_requests(call.client) {
+        // A monitor's requests have no type or deadline.
+        if matches!(call.client, Address::Monitor(_)) {
             return self.on_request(WorkOrigin::User(call, Kind::default()).into());
         }
         let origin = WorkOrigin::User(call, Kind::of(op));
         self.on_request(Request { origin, deadline: op.deadline(), depth: 0 });
-    }
-
-    /// Returns whether a client's requests have no type or deadline, which is true of a monitor.
-    /// Replays from release 0.7.0 or earlier treat a monitor like a user.
-    fn sends_untyped_requests(&self, client: Address) -> bool {
-        matches!(client, Address::Monitor(_)) && !self.out.has_rules_of_0_7()
     }
 
     fn on_timer(&mut self, timer: Timer) {

@@ -73,9 +73,7 @@ impl Step<'_> {
         }
 
         // A breaker is there to fail fast, so a call that it rejects does not wait for the pool.
-        // In replays from release 0.7.0 or earlier, it waits.
-        let fails_fast = !self.out.has_rules_of_0_7();
-        if pool.balancer.are_all_refused(&pool.breaker, self.out.monotonic()) && fails_fast {
+        if pool.balancer.are_all_refused(&pool.breaker, self.out.monotonic()) {
             let stage = Stage::Rejected { has_connection: false };
             self.state.attempts.insert(id, Attempt { stage, target: None, ..attempt });
             return self.start_timer(id, FAIL_FAST_DELAY, CallFailure::BreakerOpen);
@@ -279,14 +277,11 @@ impl Step<'_> {
 
         let time_left = self.time_left(attempt);
         let retry = &mut self.state.dependency_state_mut(attempt.dependency).retry;
-        if origin.is_request() {
-            if let Some(delay) = retry.retry_delay(attempt.number, why, time_left) {
-                return self.schedule_retry(attempt, delay);
-            }
-        } else if self.out.has_rules_of_0_7() {
-            // An internal task never retries. Replays from release 0.7.0 or earlier still charge
-            // it to the retry budget.
-            retry.retry_delay(attempt.number, why, time_left);
+        // An internal task never retries.
+        if origin.is_request()
+            && let Some(delay) = retry.retry_delay(attempt.number, why, time_left)
+        {
+            return self.schedule_retry(attempt, delay);
         }
         self.on_call_finished(attempt, Err(why));
     }

@@ -88,9 +88,7 @@ impl Step<'_> {
             CheckResult::FailedBelowThreshold => {
                 // Without a `withdraw_delay`, a healthy instance only skips this one report. If it
                 // became unhealthy, it would have to wait for its `restore_delay` to report again.
-                // Replays from release 0.7.0 or earlier make it unhealthy instead.
-                let can_skip_report = !self.out.has_rules_of_0_7();
-                if is_healthy && !self.has_withdraw_delay() && can_skip_report {
+                if is_healthy && !self.has_withdraw_delay() {
                     return;
                 }
                 // With a `withdraw_delay`, the instance stays healthy up to the threshold.
@@ -151,10 +149,10 @@ impl Step<'_> {
     }
 
     /// Returns the ID of a user's request, or `None` for any other work, including a
-    /// monitor's probe. Replays from release 0.7.0 or earlier count that probe as a user's request.
+    /// monitor's probe.
     fn user_call(&self, origin: WorkOrigin) -> Option<CallId> {
         let WorkOrigin::User(call, _) = origin else { return None };
-        if self.is_health_check_request(origin) && !self.out.has_rules_of_0_7() {
+        if self.is_health_check_request(origin) {
             return None;
         }
         Some(call)

@@ -11,7 +11,6 @@ use crate::sim::injection::fault_primitive::DiskFault;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::model::node_runtime_state::ProcessState;
-use crate::sim::protocol::outbox::RULES_AFTER_0_7;
 use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::protocol::{MessageClass, WriteId};
 use crate::sim::rng::{Identity, mix};
@@ -98,9 +97,8 @@ impl Kernel {
     /// node that waits for a hung disk may never write again.
     pub(super) fn switch_watchdog(&mut self, on: bool) {
         let was_on = std::mem::replace(&mut self.safeguards.watchdog, on);
-        // Runs recorded with release 0.7.0 watch only new writes. If the watchdog is off,
-        // `set_watchdog` does nothing.
-        if was_on || !self.program.follows(RULES_AFTER_0_7) {
+        // If the watchdog is off, `set_watchdog` does nothing.
+        if was_on {
             return;
         }
         for instance in self.instance_addresses() {

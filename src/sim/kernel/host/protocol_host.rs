@@ -104,11 +104,8 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         let booted = protocol.boot(at.address, instance.disk.stable(), &mut self.outbox);
         let crashed = std::mem::replace(&mut instance.state, booted);
         // A write can survive a crash without having been acknowledged. Let the protocol trace the
-        // events that were waiting for such writes. Runs recorded with release 0.7.0 omit them.
-        let reports_kept_writes = !self.outbox.has_rules_of_0_7();
-        if let Some(write_id) = instance.disk.kept_up_to()
-            && reports_kept_writes
-        {
+        // events that were waiting for such writes.
+        if let Some(write_id) = instance.disk.kept_up_to() {
             protocol.report_kept_writes(&crashed, write_id, &mut self.outbox);
         }
         self.outbox.move_effects_to(effects);

@@ -40,11 +40,10 @@ impl Step<'_> {
 
     /// Requests a lease at once for a process that has just started without one, and resets the
     /// backoff. The earlier renewals failed because this process was down, so there is no reason to
-    /// wait. In recordings up to release 0.7.0, the process waited for the backoff anyway.
+    /// wait.
     pub(in crate::protocols::mesh::instance) fn request_missing_lease(&mut self) {
         let state = &mut self.state.recovery;
-        let skips_backoff = !self.out.has_rules_of_0_7();
-        if state.has_impairment(NO_LEASE) && !state.is_paused() && skips_backoff {
+        if state.has_impairment(NO_LEASE) && !state.is_paused() {
             state.failed_renewals = 0;
             self.arm(Timer::Recovery(Renewal), Span::ZERO);
         }

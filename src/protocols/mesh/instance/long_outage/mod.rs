@@ -188,12 +188,10 @@ impl Step<'_> {
         self.boot_updates(role.release);
     }
 
-    /// Writes the instance's role to disk if it differs from `before`. In recordings up to release
-    /// 0.7.0, the role was kept only in memory.
+    /// Writes the instance's role to disk if it differs from `before`.
     fn store_role(&mut self, before: StoredRole) {
         let role = self.state.recovery.role();
-        let is_role_durable = !self.out.has_rules_of_0_7();
-        if role != before && is_role_durable {
+        if role != before {
             self.out.save(DiskWrite::Role(role));
         }
     }

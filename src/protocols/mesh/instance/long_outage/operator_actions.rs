@@ -69,9 +69,8 @@ impl<'a> Step<'a> {
             self.out.send(instance, message);
         }
         // A queue delivers as many messages at once as its consumer has workers, so it needs to
-        // know that number too. In recordings up to release 0.7.0, it was not told.
-        let informs_queues = !self.out.has_rules_of_0_7();
-        if matches!(action.does, Action::Workers(_)) && informs_queues {
+        // know that number too.
+        if matches!(action.does, Action::Workers(_)) {
             self.send_to_queues_of(&action.on, message);
         }
 

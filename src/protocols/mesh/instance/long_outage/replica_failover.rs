@@ -128,10 +128,9 @@ impl<'a> Step<'a> {
     pub(super) fn send_log(&mut self, replica: Address) {
         // A fetch from the replica that replaced this primary shows that it has forgotten its
         // promotion, perhaps because it lost its disk. Send no response, so that its failover timer
-        // promotes it again. Replays from release 0.7.0 or earlier respond anyway.
+        // promotes it again.
         let is_successor = self.state.recovery.replication.failover.successor == Some(replica);
-        let ignores_successor = !self.out.has_rules_of_0_7();
-        if is_successor && ignores_successor {
+        if is_successor {
             return;
         }
 
