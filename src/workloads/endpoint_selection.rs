@@ -76,8 +76,22 @@ impl Rotation {
         if !self.is_sticky() {
             self.next = next_node(chosen, self.node_count);
         }
+        self.divert(preferred, chosen);
         let skipped = (chosen != preferred).then_some(preferred);
         (chosen, skipped)
+    }
+
+    /// Notes that an attempt goes to `chosen` because `skipped` is unhealthy or its circuit is open.
+    /// With sticky routing, `chosen` is then the node in use, so that its failure moves the client on.
+    pub(super) fn divert(&mut self, skipped: Address, chosen: Address) {
+        if !self.is_sticky() || self.next != skipped {
+            return;
+        }
+        self.next = chosen;
+        // After a redirect, the search still continues from the node that sent it.
+        if self.search_position == skipped {
+            self.search_position = chosen;
+        }
     }
 
     /// Returns the first node, starting at `node`, that is not ejected.
@@ -210,6 +224,15 @@ mod tests {
         round_robin.hear(HealthMessage::Ill(n(2), Span(10)), Instant(12));
         round_robin.set_ejects(false);
         assert_eq!(round_robin.choose(Instant(13)), (n(2), None));
+    }
+
+    #[test]
+    fn sticky_routing_leaves_the_node_that_replaced_an_ejected_one() {
+        let mut sticky = Rotation::new(5, EndpointPolicy::Favourite, true);
+        sticky.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
+        assert_eq!(sticky.choose(Instant(1)), (n(2), Some(n(1))));
+        sticky.leave(n(2));
+        assert_eq!(sticky.choose(Instant(2)), (n(3), None));
     }
 
     #[test]

@@ -31,6 +31,7 @@ impl RegisterClient {
         let permit = self.first_permit(preferred, out.now())?;
         self.open.get_mut(&call.serial)?.permit = Some(permit);
         if permit.node != preferred {
+            self.rotation.divert(preferred, permit.node);
             out.note(ClientReport::Avoided { call, node: preferred, by: "circuit breaker" });
         }
         if permit.is_trial {
