@@ -154,6 +154,22 @@ impl Step<'_> {
         }
     }
 
+    /// Starts a new heartbeat interval, in which each node must show again that it responds. Also
+    /// forgets the logs of the nodes outside the cluster, which may be wiped before they return.
+    pub(super) fn forget_old_replies(&mut self) {
+        if self.raft.spec.members.is_empty() {
+            return;
+        }
+        for node in 1..=self.raft.nodes {
+            let is_outside = !self.replicates_to(node);
+            let peer = self.state.peer_mut(node);
+            peer.has_replied = false;
+            if is_outside {
+                peer.matched = 0;
+            }
+        }
+    }
+
     /// Returns the configuration that follows `members` on the way to the one that the operator
     /// requested. Returns `None` if no change is needed or new nodes are still catching up.
     fn next_members(&self, members: Members) -> Option<Members> {
@@ -184,19 +200,20 @@ impl Step<'_> {
         Some(Members::only(current.without_node(removed)))
     }
 
-    /// Returns whether `node` is within one `AppendEntries` batch of the commit index, so that
-    /// making it a voter does not stall commits (Raft dissertation §4.2.1).
+    /// Returns whether `node` responds, and is within one `AppendEntries` batch of the commit index,
+    /// so that making it a voter does not stall commits (Raft dissertation §4.2.1).
     fn has_caught_up(&self, node: u16) -> bool {
-        let peer = self.state.peers.get(usize::from(node) - 1);
         // The leader has every entry of its own log.
-        let matched =
-            if node == self.state.me { u64::MAX } else { peer.map_or(0, |peer| peer.matched) };
+        if node == self.state.me {
+            return true;
+        }
+        let peer = self.state.peer(node);
+        // What a node acknowledged long ago says nothing: it may have crashed since. And without
+        // any acknowledged entry, a node would count as caught up while the log is short.
+        let is_responsive = peer.has_replied && peer.matched > 0;
         // Compare with the commit index, because under load even the voters are always more than a
         // batch behind the end of the log.
-        let target_index = self.state.commit;
-        // Require at least one acknowledged entry. Otherwise, while the log is shorter than a
-        // batch, a node that has never responded would count as caught up.
-        matched > 0 && matched.saturating_add(ENTRIES_MAX) >= target_index
+        is_responsive && peer.matched.saturating_add(ENTRIES_MAX) >= self.state.commit
     }
 
     /// Emits a trace event for each added or removed node. `n#` in the text is a placeholder for

@@ -110,6 +110,7 @@ impl Step<'_> {
         self.arm_check_quorum();
         self.begin_round();
         self.change_members();
+        self.forget_old_replies();
     }
 
     /// Starts a heartbeat round: sends each follower an empty `AppendEntries`, which also detects
@@ -128,6 +129,7 @@ impl Step<'_> {
     pub(super) fn on_append_reply(&mut self, node: u16, round: u64, check: Check) {
         let peer = self.state.peer_mut(node);
         peer.heard = true;
+        peer.has_replied = true;
         peer.unanswered = peer.unanswered.saturating_sub(1);
         let is_new_round = round > peer.round;
         peer.round = peer.round.max(round);

@@ -78,6 +78,8 @@ pub struct Peer {
     pub probing: bool,
     /// Whether the follower has responded since the last quorum check.
     pub heard: bool,
+    /// Whether the node has replied since the last heartbeat. Only membership changes reset this.
+    pub(super) has_replied: bool,
 }
 
 /// A read that is waiting for the leader to confirm its leadership (Raft dissertation §6.4).
