@@ -5,7 +5,7 @@
 //! block in one round. A Byzantine validator may *equivocate* by sending conflicting proposals or
 //! votes, so several are stored per signer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use smallvec::SmallVec;
@@ -17,7 +17,7 @@ use crate::sim::Signed;
 /// Maximum number of proposals stored per round. An honest proposer makes one, and two prove
 /// equivocation.
 pub const PROPOSALS_MAX: usize = 2;
-/// Maximum number of rounds stored per height. The oldest round is evicted first. If an evicted
+/// Maximum number of rounds stored per height. The oldest that is not cited is evicted first. If an evicted
 /// round decided a block, this validator learns of the decision from a peer instead.
 pub const ROUNDS_MAX: usize = 128;
 
@@ -59,6 +59,12 @@ impl Round {
     /// Iterates over this round's prevotes and precommits.
     pub fn votes(&self) -> impl Iterator<Item = &Signed<Vote>> {
         self.prevotes.values().chain(self.precommits.values()).flatten()
+    }
+
+    /// Iterates over the earlier rounds whose polka a proposal or prevote of this round relies on.
+    fn cited_rounds(&self) -> impl Iterator<Item = u64> {
+        let by_proposals = self.proposals.iter().filter_map(|signed| signed.value().valid_round);
+        by_proposals.chain(self.votes().filter_map(|vote| vote.value().reason))
     }
 
     /// Iterates over one validator's prevotes and precommits.
@@ -159,16 +165,23 @@ impl Rounds {
     }
 
     /// Returns the stored messages of `round` for modification, creating an empty entry if
-    /// necessary. If `ROUNDS_MAX` rounds are already stored, first evicts the oldest round other
-    /// than `valid_round`, the last round in which this validator saw a prevote quorum.
+    /// necessary. If `ROUNDS_MAX` rounds are already stored, first evicts another one.
+    /// `valid_round` is the last round in which this validator saw a prevote quorum.
     pub fn open(&mut self, round: u64, valid_round: Option<u64>) -> &mut Round {
         let needs_room = self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round);
-        if needs_room
-            && let Some(oldest) = self.0.keys().copied().find(|stored| Some(*stored) != valid_round)
-        {
-            self.0.remove(&oldest);
+        if needs_room && let Some(evicted) = self.least_needed(valid_round) {
+            self.0.remove(&evicted);
         }
         self.0.entry(round).or_default()
+    }
+
+    /// Returns the oldest round, other than `valid_round`, that no stored proposal or prevote cites.
+    /// A validator may need a whole chain of cited rounds at once, before it can vote for a block.
+    fn least_needed(&self, valid_round: Option<u64>) -> Option<u64> {
+        let cited: BTreeSet<u64> = self.0.values().flat_map(Round::cited_rounds).collect();
+        let evictable = self.0.keys().copied().filter(|round| Some(*round) != valid_round);
+        // Byzantine validators can cite every round, so a cited one is the last resort.
+        evictable.min_by_key(|round| cited.contains(round))
     }
 
     /// Determines, for each round, which block has a quorum of prevotes (a "polka"). A prevote may
