@@ -165,7 +165,9 @@ impl Subscriptions {
     const fn of_protocol_event(event: &ProtocolEvent) -> Subscriptions {
         match event {
             ProtocolEvent::Role { .. } => Subscriptions::ROLES,
-            ProtocolEvent::Holds(_) | ProtocolEvent::Found(_) => Subscriptions::COPIES,
+            ProtocolEvent::Holds(_) | ProtocolEvent::Superseded(_) | ProtocolEvent::Found(_) => {
+                Subscriptions::COPIES
+            }
             ProtocolEvent::Voted { .. } | ProtocolEvent::Prepared { .. } => Subscriptions::VOTES,
             ProtocolEvent::Decided { .. } => Subscriptions::DECISIONS,
             ProtocolEvent::Suspects(_) | ProtocolEvent::Trusts(_) | ProtocolEvent::Buries(_) => {

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use super::{Bounds, OracleSet, Signal, State};
 use crate::sim::{
     Address, CallId, ClientReport, Direction, EventId, EventKind, FaultId, FaultPrimitive, Instant,
-    Lie, LieKind, NodeSelector, Op, Outcome, ProcessState, ProtocolEvent, Rate, Record, Role,
-    Sample, Slot, Span, StoredVersion,
+    Lie, LieKind, MissingValue, NodeSelector, Op, Outcome, ProcessState, ProtocolEvent, Rate,
+    Record, Role, Sample, Slot, Span, StoredVersion,
 };
 
 /// Runs the oracles on a textual trace and returns one line per signal for `property`, marked `+`
@@ -90,6 +90,11 @@ fn record(index: u32, line: &str, asked: &mut RequestedOps) -> Record {
         Ok(Address::Node(_)) => match *verb {
             "boots" => EventKind::Booted,
             "forgets" => EventKind::Forgot { writes: number(rest[0]) },
+            "misses" => {
+                let remaining = rest[2..].iter().map(|value| number(value)).collect();
+                let (key, value) = (number(rest[0]), number(rest[1]));
+                EventKind::Missing([MissingValue { key, value, remaining }].into())
+            }
             "up" => EventKind::Life(ProcessState::Up),
             "paused" => EventKind::Life(ProcessState::Paused),
             "down" => EventKind::Life(ProcessState::Down),

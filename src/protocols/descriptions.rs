@@ -129,10 +129,11 @@ static OVERVIEWS: [Overview; 15] = [
         name: "pbft",
         display_name: "PBFT",
         how_it_works: "The primary of the current view assigns each request a sequence number \
-                       (pre-prepare). The 3f + 1 replicas confirm that order in two all-to-all \
-                       rounds, prepare and commit, each needing a quorum of 2f + 1, and the \
-                       client waits for f + 1 matching replies. If a request times out, a view \
-                       change replaces the primary and carries prepared requests over.",
+                       (pre-prepare). The n replicas confirm that order in two all-to-all rounds, \
+                       prepare and commit, each needing a quorum of ⌈(n+f+1)/2⌉, which is \
+                       2f + 1 if n = 3f + 1, and the client waits for f + 1 matching replies. If \
+                       a request times out, a view change replaces the primary and carries \
+                       prepared requests over.",
     },
     Overview {
         name: "mesh",

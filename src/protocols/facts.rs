@@ -44,8 +44,6 @@ pub(crate) struct Facts {
     /// Whether each write is a transaction, which a coordinator commits or aborts.
     pub runs_transactions: bool,
     pub refused_write: RefusedWrite,
-    /// Whether the nodes write to their disks.
-    pub uses_disk: bool,
     /// Whether the nodes read the time of day. Timers measure durations, and do not count.
     pub reads_clock: bool,
     /// Whether its rounds take far longer than its messages, as those of gossip do.
@@ -134,7 +132,6 @@ impl Facts {
         replicates_log: false,
         runs_transactions: false,
         refused_write: RefusedWrite::Failure,
-        uses_disk: true,
         reads_clock: true,
         acts_over_seconds: false,
         decides_once: false,

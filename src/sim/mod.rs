@@ -79,7 +79,9 @@ pub use state_views::{
     Flight, Inspection, NodeSnapshot, Pool, RunningTimer, Utilisation, WorldSnapshot,
 };
 pub use time::{Instant, Rate, Span, SpanRange};
-pub use trace::{CausalParent, DropReason, EventId, EventKind, Record, TraceLevel, TraceSink};
+pub use trace::{
+    CausalParent, DropReason, EventId, EventKind, MissingValue, Record, TraceLevel, TraceSink,
+};
 pub use typed_world::{Setup, World};
 
 #[doc(hidden)]

@@ -162,6 +162,8 @@ pub enum EventKind {
         /// Number of writes lost.
         writes: u64,
     },
+    /// No node has these acknowledged values any more, in memory or on disk.
+    Missing(Arc<[MissingValue]>),
     /// A bit flipped silently.
     Corrupted {
         /// Where the bit flipped: in memory, on disk, in transit or in the CPU.
@@ -195,6 +197,15 @@ pub enum EventKind {
         /// The new value of the setting.
         on: bool,
     },
+}
+
+/// The value of a key's last acknowledged write, which no node has.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct MissingValue {
+    pub key: u64,
+    pub value: u64,
+    /// The other values of the key that some node has.
+    pub remaining: Vec<u64>,
 }
 
 /// One event in the trace.

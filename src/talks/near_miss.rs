@@ -45,7 +45,7 @@ fn for_stale_read(session: &Session, verdicts: &[Verdict]) -> Option<&'static st
     })
 }
 
-/// A lost write needs an acknowledged write, a crash, and a leader that lacks the write.
+/// A lost write needs an acknowledged write, and a crash that destroys every copy of it.
 fn for_lost_write(session: &Session) -> &'static str {
     let cluster = session.panel().truth();
     // `changed` is the event of a node's last change of process state, or the default if it had
@@ -55,10 +55,8 @@ fn for_lost_write(session: &Session) -> &'static str {
         "No write has been acknowledged yet."
     } else if has_always_been_up {
         "No node has crashed, so none has had to rely on its disk."
-    } else if count_leaders(session) == 0 {
-        "A loss would show only in the log of a new leader, and there is none yet."
     } else {
-        "The leader has every acknowledged write, so some node still had a copy of each."
+        "No write is lost, because some node still had a copy of each."
     }
 }
 

@@ -119,6 +119,20 @@ impl MonitorSpec {
     }
 }
 
+/// The kind of system that a monitor probes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum ProbedSystem {
+    Store,
+    /// A store whose nodes take turns to propose, and do not forward requests. A request must go to
+    /// all of them, as a client's does, or it would wait for one node's turn.
+    Chain,
+    /// A system that takes no write from a probe: a membership list, or a register whose only write
+    /// belongs to the clients.
+    ReadOnly,
+    /// Services, which store no values and can respond with an error.
+    Services,
+}
+
 /// The response that a probe is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum ExpectedResponse {
@@ -219,8 +233,7 @@ pub struct Monitor {
     /// Whether the monitor uses the probe type in `spec`, such as a deep health check. If not, it
     /// only pings.
     uses_spec_probe: bool,
-    /// Whether the nodes are services. They store no values, and can respond with an error.
-    probes_services: bool,
+    system: ProbedSystem,
     serial: u32,
     /// State of each node, in node order.
     nodes: Vec<ProbedNode>,
@@ -242,15 +255,15 @@ impl Monitor {
             spec,
             client_count,
             uses_spec_probe,
-            probes_services: false,
+            system: ProbedSystem::Store,
             serial: 0,
             nodes: vec![ProbedNode::default(); usize::from(nodes)],
             anomaly_detector: Anomaly::new(nodes, spec.misses),
         }
     }
 
-    pub(crate) const fn set_probes_services(&mut self, probes_services: bool) {
-        self.probes_services = probes_services;
+    pub(crate) const fn set_system(&mut self, system: ProbedSystem) {
+        self.system = system;
     }
 
     fn probe_kind(&self) -> Probe {
@@ -279,6 +292,7 @@ impl Monitor {
         let expected = match self.probe_kind() {
             Probe::Ping | Probe::Anomaly => ExpectedResponse::Pong,
             Probe::Deep => ExpectedResponse::Any,
+            Probe::Synthetic if self.system == ProbedSystem::ReadOnly => ExpectedResponse::Any,
             Probe::Synthetic => {
                 let Address::Monitor(number) = self.me else { return };
                 ExpectedResponse::WriteAck(unique_value(WRITER_ID_OFFSET + number, serial))
@@ -300,7 +314,10 @@ impl Monitor {
         if let Some(op) = self.probe_op(index, probe.expected) {
             let call = CallId { client: self.me, serial, attempt: 1 };
             out.note(ClientReport::Called { call, op });
-            out.call(node_address(index), call, op);
+            let is_broadcast = self.system == ProbedSystem::Chain;
+            for receiver in if is_broadcast { 0..self.nodes.len() } else { index..index + 1 } {
+                out.call(node_address(receiver), call, op);
+            }
         } else {
             out.say(node_address(index), HealthMessage::Ping(serial));
         }
@@ -339,7 +356,7 @@ impl Monitor {
         out.note(ClientReport::Returned { call, op, outcome });
 
         // A service has no stored value to check, so only the status of its response counts.
-        let progress = if self.probes_services {
+        let progress = if self.system == ProbedSystem::Services {
             ProbeProgress::of_service(outcome)
         } else {
             ProbeProgress::of_store(probe.expected, outcome)

@@ -76,6 +76,8 @@ impl<P: Protocol + Hash> Turn<P> {
         mut out: Outbox<P>,
     ) -> Turn<P> {
         let (mut sent, mut events, mut answered) = (Vec::new(), Vec::new(), false);
+        // A response waits for the disk, so it comes after the notes that wait for it too.
+        let mut responses = Vec::new();
         loop {
             let mut saves = 0;
             for effect in out.drain() {
@@ -86,7 +88,7 @@ impl<P: Protocol + Hash> Turn<P> {
                     }
                     Effect::Answer { call, outcome } => {
                         answered |= outcome == Outcome::Written;
-                        events.extend(checked.response(call, outcome));
+                        responses.extend(checked.response(call, outcome));
                     }
                     Effect::Save(delta) => {
                         P::persist(member.disk.get_or_insert_default(), &delta);
@@ -107,6 +109,7 @@ impl<P: Protocol + Hash> Turn<P> {
             let Some(state) = member.state.as_mut().filter(|_| saves > 0) else { break };
             out = step(checked, name, state, Event::Saved(WriteId(saves)));
         }
+        events.extend(responses);
         Turn { member: Shared::new(member), sent, events: Shared::new(events), answered }
     }
 }

@@ -20,6 +20,7 @@ mod cli {
     mod grade_folders;
     mod incident;
     mod limits;
+    mod lost_writes;
     mod oncall;
     mod output_width;
     mod rehearsals;

@@ -146,7 +146,17 @@ impl Said<'_> {
     }
 
     fn acknowledged_entry_is_lost(&self) -> bool {
+        if self.text.contains("no node has its value") {
+            return self.value_is_missing();
+        }
         self.is_acknowledged() && (self.text.contains("in its place") || self.lacks_named_entry())
+    }
+
+    fn value_is_missing(&self) -> bool {
+        let EventKind::Missing(missing) = &self.trace.get(self.at).what else { return false };
+        let Op::Write { key, value } = self.requests[0].op else { return false };
+        self.is_acknowledged()
+            && missing.iter().any(|it| it.key == key && !it.remaining.contains(&value))
     }
 
     fn outcomes_differ(&self) -> bool {
@@ -286,6 +296,9 @@ impl Said<'_> {
     }
 
     fn successor_lacks_write(&self) -> bool {
+        if self.text.contains("no node has its value") {
+            return self.value_is_missing();
+        }
         let value = self.requests[0].value();
         let lacks = |note: &E| match note {
             E::Found(all) => all.iter().all(|held| Some(held.value) != value),

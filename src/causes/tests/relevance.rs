@@ -3,7 +3,6 @@
 use super::paths::{Case, told};
 use super::sentence::number_after;
 use super::{Trace, Verdicts};
-use crate::causes::conditions::Focus;
 use crate::causes::conditions::condition_kind::ConditionKind as K;
 use crate::causes::{CauseAnalysis, Stage, episodes};
 use crate::lab::assessment::{Assessment, Grade};
@@ -11,8 +10,16 @@ use crate::lab::text::service_explanations::NO_TIME_TO_RETRY;
 use crate::oracles::Signal;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::errors::false_suspicion;
-use crate::oracles::failures::no_lost_update;
 use crate::sim::{EventKind, FaultId, Instant, Op, Outcome, ProtocolEvent, Reaction};
+
+/// Analyses the first violation of `property`.
+fn explain_first(session: &crate::lab::Session, property: &str) -> CauseAnalysis {
+    let mut findings = session.signals().filter_map(Signal::raised);
+    let first = findings.find(|finding| finding.property == property).expect("it is violated");
+    let mut analysis = CauseAnalysis::new(session, first);
+    analysis.finish();
+    analysis
+}
 
 #[test]
 #[ignore = "slow"]
@@ -93,35 +100,6 @@ fn an_abort_is_traced_to_the_participant_that_had_not_voted() {
 
 #[test]
 #[ignore = "slow"]
-fn a_lost_write_cites_no_read_that_merely_ends_when_it_is_noticed() {
-    let case = Case(
-        r#"protocol: QuorumStore(ask_first: false), nodes: 3, until: "3s",
-            workload: Register(clients: 6, rate_per_second: 150, routing: RoundRobin)"#,
-        &[r#"at: "1s", fault: ClockStep(node: Node("n3"), by: "+20s")"#],
-    );
-    let mut coincidences = 0;
-    for seed in 1..=3 {
-        let session = case.run(seed, None);
-        let trace = Trace::of(&session);
-        for finding in session.signals().filter_map(Signal::raised) {
-            let is_at_read = trace.client_requests().any(|request| {
-                matches!(request.op, Op::Read { .. })
-                    && request.ended.is_some_and(|(_, record)| record == finding.event)
-            });
-            if is_at_read && finding.property == no_lost_update::KIND.property {
-                coincidences += 1;
-                let log = super::detect(&trace, Focus::of(&session.evidence(finding)), None).log;
-                for condition in log.conditions {
-                    assert!(!matches!(condition.fact.kind, K::BadRead { .. }), "{condition:?}");
-                }
-            }
-        }
-    }
-    assert!(coincidences > 0);
-}
-
-#[test]
-#[ignore = "slow"]
 fn quorums_that_need_not_overlap_explain_a_stale_read() {
     let case = Case(
         r#"protocol: QuorumStore(read: 1, write: 1), nodes: 4, until: "4s",
@@ -161,10 +139,15 @@ fn a_forged_read_in_gossip_is_wrong_and_a_stale_one_is_not() {
         let run = Assessment::of(&session);
         assert!(forged > 0 && run.grade() != Grade::Ok);
         assert_eq!(u64::from(run.counts_since(Instant::ZERO).wrong()), forged);
-        assert_eq!(run.failure_lanes().len(), 1);
+        // Without signatures, a forgery also replaces acknowledged writes.
+        assert_eq!(run.failure_lanes().len(), if case.0 == unsigned.0 { 2 } else { 1 });
         assert!(run.failure().is_some_and(|failure| !failure.is_over));
         if case.0 == unsigned.0 {
-            let last = case.explain(seed).1.brief(&session).lines.pop().expect("it has lines");
+            let last = explain_first(&session, "integrity")
+                .brief(&session)
+                .lines
+                .pop()
+                .expect("it has lines");
             assert_eq!((last.stage, number_after(&last.text, "")), (Stage::Failure, Some(forged)));
         }
     }
@@ -259,7 +242,8 @@ fn a_wrong_read_after_a_failover_is_traced_to_the_node_that_took_over() {
         ],
     );
     for (case, seed) in [(primary_backup, 1), (raft, 1), (raft, 2)] {
-        let (session, analysis) = case.explain(seed);
+        let session = case.run(seed, None);
+        let analysis = explain_first(&session, "linearizable");
         let brief = analysis.brief(&session);
         let successor = session.newest_records().find(|record| {
             matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. })

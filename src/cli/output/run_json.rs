@@ -54,6 +54,8 @@ struct VerdictJson {
     property: &'static str,
     grade: &'static str,
     verdict: &'static str,
+    /// Whether the run gave the property a chance to fail.
+    tested: bool,
     at_us: Option<u64>,
     count: u64,
     text: Option<String>,
@@ -133,7 +135,7 @@ impl Outcome {
             digest: Digest(session.digest()).to_string(),
             events: session.position().moves,
             virtual_us: session.clock().0,
-            verdicts: verdicts.iter().map(VerdictJson::of).collect(),
+            verdicts: verdicts.iter().map(|verdict| VerdictJson::of(verdict, session)).collect(),
             faults: injected_faults(session),
             switches: toggled_switches(session),
             views: monitor_views(session),
@@ -259,11 +261,14 @@ fn monitor_views(session: &Session) -> Vec<MonitorViewJson> {
 }
 
 impl VerdictJson {
-    fn of(verdict: &Verdict) -> VerdictJson {
+    fn of(verdict: &Verdict, session: &Session) -> VerdictJson {
+        let truth = session.panel().truth();
         VerdictJson {
             property: verdict.property,
             grade: verdict.grade.word(),
             verdict: verdict.word(),
+            tested: verdict.first.is_some()
+                || crate::oracles::evidence::is_tested(verdict.property, truth, session.clock()),
             at_us: verdict.at.map(|at| at.0),
             count: verdict.count,
             text: verdict.first.as_ref().map(|finding| finding.text.clone()),

@@ -25,7 +25,9 @@ use super::text_layout::{definitions, paragraph, table};
 use crate::cli::{Result, print};
 use crate::experiments::mechanism_effects;
 use crate::experiments::tolerance::measurement::measure;
-use crate::experiments::tolerance::{Cell, Strength, Verdict, classes, protocols, row, stored};
+use crate::experiments::tolerance::{
+    Cell, RARE_MARK, Strength, Verdict, classes, protocols, rare_meaning, row, stored,
+};
 use crate::faults::Class;
 
 /// The comments in `docs/tolerance.md` between which the table is kept.
@@ -41,6 +43,7 @@ pub(crate) fn cells(protocol: Option<&str>) -> Vec<serde_json::Value> {
 /// Converts a cell to JSON. The released format has no read-only verdict, so such a cell is written
 /// as degraded, with the field `read_only` set.
 fn released_json(mut cell: Cell) -> serde_json::Value {
+    let is_rare = cell.is_rare();
     let is_read_only = cell.verdict == Verdict::ReadOnly;
     if is_read_only {
         cell.verdict = Verdict::Degraded;
@@ -50,6 +53,7 @@ fn released_json(mut cell: Cell) -> serde_json::Value {
     }
     let mut json = serde_json::json!(cell);
     json["read_only"] = is_read_only.into();
+    json["rare"] = is_rare.into();
     json
 }
 
@@ -74,7 +78,10 @@ pub(crate) fn text(protocol: Option<&str>, verbose: bool) -> String {
             text += &describe_cells(&names, strength);
         }
     }
-    text + &definitions(0, &Verdict::ALL.map(|verdict| (verdict.word(), verdict.meaning())))
+    let mut legend = Verdict::ALL.map(|verdict| (verdict.word(), verdict.meaning())).to_vec();
+    let rare = rare_meaning();
+    legend.push((RARE_MARK, &rare));
+    text + &definitions(0, &legend)
 }
 
 fn verdict_table(protocols: &[&str], strength: Strength) -> String {
@@ -83,7 +90,7 @@ fn verdict_table(protocols: &[&str], strength: Strength) -> String {
     for &protocol in protocols {
         columns[0].push(protocol.to_owned());
         for (cell, column) in row(protocol, strength).zip(&mut columns[1..]) {
-            column.push(cell.verdict.word().to_owned());
+            column.push(cell.marked(cell.verdict.word()));
         }
     }
     table(&columns)
@@ -94,7 +101,7 @@ fn describe_cells(protocols: &[&str], strength: Strength) -> String {
     let mut text = String::new();
     for protocol in protocols {
         for (cell, class) in row(protocol, strength).zip(classes()) {
-            let verdict = cell.verdict.word();
+            let verdict = cell.verdict_phrase();
             let lines = cell.result().into_iter().chain(cell.method());
             let rows: Vec<_> = lines.map(|detail| (detail.label, detail.text)).collect();
             let details = definitions(2, &rows);
@@ -108,10 +115,13 @@ fn describe_cells(protocols: &[&str], strength: Strength) -> String {
 pub(crate) fn summary(protocol: &str) -> String {
     let mut groups = Vec::new();
     for verdict in Verdict::ALL {
-        let titles: Vec<&str> = row(protocol, Strength::OneFault)
+        let titles: Vec<String> = row(protocol, Strength::OneFault)
             .zip(classes())
             .filter(|(cell, _)| cell.verdict == verdict)
-            .map(|(_, class)| class.title())
+            .map(|(cell, class)| {
+                let rarely = if cell.is_rare() { " (rarely)" } else { "" };
+                format!("{}{rarely}", class.title())
+            })
             .collect();
         if !titles.is_empty() {
             groups.push((verdict.word(), titles.join(", ")));
@@ -183,16 +193,18 @@ fn markdown(cells: &[Cell]) -> String {
         let verdicts = cells
             .iter()
             .filter(|cell| cell.protocol == protocol.name && cell.strength == Strength::OneFault)
-            .map(|cell| markdown_verdict(cell.verdict))
+            .map(markdown_verdict)
             .join(" | ");
         let _ = writeln!(text, "| {} | {verdicts} |", protocol.display_name());
     }
     text
 }
 
-fn markdown_verdict(verdict: Verdict) -> String {
-    match verdict {
-        Verdict::Tolerated | Verdict::NotApplicable => verdict.word().to_owned(),
-        _ => format!("**{}**", verdict.word()),
+fn markdown_verdict(cell: &Cell) -> String {
+    let word = cell.verdict.word();
+    match cell.verdict {
+        Verdict::Tolerated | Verdict::NotApplicable => word.to_owned(),
+        _ if cell.is_rare() => format!("**{word}**\\{RARE_MARK}"),
+        _ => format!("**{word}**"),
     }
 }

@@ -23,8 +23,8 @@ use crate::lab::text::trace_record;
 use crate::lab::{Session, Trial};
 use crate::sim::{
     Address, CallEvent, CallFailure, CallId, CausalParent, ClientReport, Decision, DropReason,
-    EventKind, InstanceEvent, MessageSummary, Op, Outcome, ProbeFailure, ProbeKind, ProtocolEvent,
-    Record, Slot, StoredVersion, TraceLevel,
+    EventKind, InstanceEvent, MessageSummary, MissingValue, Op, Outcome, ProbeFailure, ProbeKind,
+    ProtocolEvent, Record, Slot, StoredVersion, TraceLevel,
 };
 
 /// Writes the trace of a run to one file and its client history to another.
@@ -163,6 +163,11 @@ fn of_event_kind(kind: &EventKind) -> EventJson {
         EventKind::Saved { ticket } => event("saved").with("ticket", ticket),
         EventKind::Synced { ticket } => event("synced").with("ticket", ticket),
         EventKind::Forgot { writes } => event("forgot").with("writes", writes),
+        EventKind::Missing(values) => {
+            let value =
+                |missing: &MissingValue| json!({"key": missing.key, "value": missing.value});
+            event("missing").with("values", values.iter().map(value).collect::<Vec<_>>())
+        }
         EventKind::Corrupted { spot } => event("corrupted").with("place", spot.words()),
         EventKind::Noted(protocol_event) => of_protocol_event(protocol_event),
         EventKind::Client(report) => of_client_report(report),
@@ -208,6 +213,7 @@ fn of_protocol_event(protocol_event: &ProtocolEvent) -> EventJson {
         ProtocolEvent::Prepared { slot, entry } => event("prepared").with_log_entry(*slot, *entry),
         ProtocolEvent::Decided { slot, entry } => event("decided").with_log_entry(*slot, *entry),
         ProtocolEvent::Holds(stored) => event("holds").with_stored_version(stored),
+        ProtocolEvent::Superseded(stored) => event("superseded").with_stored_version(stored),
         ProtocolEvent::Found(versions) => event("found").with("copies", versions.len()),
         ProtocolEvent::Overloaded { waiting } => event("overloaded").with("waiting", waiting),
         ProtocolEvent::Taken { connections, waiting } => {

@@ -17,8 +17,8 @@ use crate::oracles::state::observed_health;
 use crate::oracles::{Finding, History, Operation, Severity, Signal, Verdict};
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, MessageClass, Op,
-    Outcome, ProcessState, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
+    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, MessageClass,
+    Outcome, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
 };
 
 /// A client's address, and the client's serial number for one request.
@@ -59,14 +59,6 @@ impl Request {
     /// Returns whether the response was incomplete.
     pub fn is_partial(&self) -> bool {
         self.outcome() == Some(Outcome::IN_PART)
-    }
-
-    /// Returns the key and the value, if this is a write.
-    pub fn written(&self) -> Option<(u64, u64)> {
-        match self.operation.op {
-            Op::Write { key, value } => Some((key, value)),
-            Op::Read { .. } => None,
-        }
     }
 }
 
@@ -122,9 +114,6 @@ pub struct Measurements {
     pub end: Instant,
     /// The request attempts that got no response or a late one.
     pub bad_attempts: Vec<Sample>,
-    /// Whether any node reported a consensus decision.
-    pub has_decision: bool,
-    pub has_crash: bool,
     read_checker: Option<ReadChecker>,
     recoveries: Vec<Recovery>,
     pub lost_writes: LostWrites,
@@ -171,6 +160,7 @@ impl Measurements {
             run.observe_service_call(record);
             run.observe_request(record, contract);
             run.observe_event(record);
+            run.lost_writes.observe(record);
             for signal in signals {
                 run.observe_signal(record, signal);
             }
@@ -239,7 +229,7 @@ impl Measurements {
         }
     }
 
-    /// Tracks leaders, decisions, crashes, bad client attempts and faults.
+    /// Tracks leaders, bad client attempts and faults.
     fn observe_event(&mut self, record: &Record) {
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Role { role, .. }), Some(node)) if role.leads() => {
@@ -249,8 +239,6 @@ impl Measurements {
             (EventKind::Noted(ProtocolEvent::Role { .. }) | EventKind::Booted, Some(node)) => {
                 self.leaders.remove(&node);
             }
-            (EventKind::Noted(ProtocolEvent::Decided { .. }), _) => self.has_decision = true,
-            (EventKind::Life(ProcessState::Down), _) => self.has_crash = true,
             // A client reports the result of one attempt at a request.
             (EventKind::Client(ClientReport::Saw(attempt)), Some(_))
                 if observed_health::is_bad(attempt, self.slo) =>
@@ -295,7 +283,7 @@ impl Measurements {
         match signal {
             Signal::Raised(finding) if finding.grade == Severity::Deviation => {}
             Signal::Raised(finding) => {
-                self.lost_writes.observe_violation(record, finding, &self.requests);
+                self.lost_writes.observe_violation(record, finding);
                 self.violations.push(finding.clone());
             }
             Signal::Cleared { property, at, .. } => {

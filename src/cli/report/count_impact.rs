@@ -325,7 +325,7 @@ impl<'finding> Violations<'_, 'finding> {
     fn lost_writes(&self, subjects: BTreeSet<RequestId>) -> Impact<'finding> {
         let mut lost = subjects;
         for finding in self.findings {
-            lost.extend(self.run.lost_writes.in_failover(finding));
+            lost.extend(self.run.lost_writes.in_event(finding));
         }
         let permanently_lost = lost.difference(&self.run.lost_writes.final_log).count();
         let count = if permanently_lost > 0 { permanently_lost } else { lost.len() };

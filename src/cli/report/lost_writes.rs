@@ -1,25 +1,26 @@
-//! Works out which acknowledged writes each failover lost.
+//! Works out which acknowledged writes each event lost.
 //!
-//! Two properties report lost writes, but their findings name only some of the writes:
+//! The findings name only some of the writes. The rest are found in two ways:
 //!
-//! - For `no_lost_write`, the rest are found by comparing the request history with the values on
-//!   the new primary.
-//! - For `durable`, a second replay stops at each election that lost writes, and inspects the new
-//!   leader's log.
+//! - If no node has a value, or a new primary lacks it, by the same rule that the oracles use.
+//! - If a new leader's log lacks entries, a second replay stops at that election, and inspects the
+//!   log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use super::collect_run_data::{Request, RequestId};
+use super::collect_run_data::RequestId;
 use crate::lab::Trial;
 use crate::oracles::failures::{durable, no_lost_write};
+use crate::oracles::state::acknowledged_writes::{AcknowledgedWrites, LostWrite};
 use crate::oracles::{Finding, Subject};
 use crate::sim::{Address, CallId, EventId, EventKind, Instant, ProtocolEvent, Record};
 
 #[derive(Debug, Default)]
 pub struct LostWrites {
-    /// The acknowledged writes lost in each failover, keyed by the failover's event.
-    by_failover: BTreeMap<EventId, BTreeSet<RequestId>>,
+    writes: AcknowledgedWrites,
+    /// The acknowledged writes that each event lost.
+    by_event: BTreeMap<EventId, BTreeSet<RequestId>>,
     /// The elections in which the new leader's log lacked acknowledged writes.
     lossy_elections: BTreeMap<EventId, Election>,
     /// The writes in the last leader's log, used to detect lost writes that were later restored.
@@ -35,11 +36,20 @@ struct Election {
 }
 
 impl LostWrites {
-    /// Records the losses behind a violation, if it is about lost writes. `requests` are those that
-    /// have ended so far.
-    pub fn observe_violation(&mut self, record: &Record, finding: &Finding, requests: &[Request]) {
-        if finding.property == no_lost_write::KIND.property {
-            self.record_failover_losses(record, requests);
+    /// Follows the clients' writes. Call this for each record, before `observe_violation`.
+    pub fn observe(&mut self, record: &Record) {
+        let lost = self.writes.observe(record);
+        self.record_losses(record, &lost);
+    }
+
+    /// Records the losses behind a violation, if it is about a failover that lost writes.
+    pub fn observe_violation(&mut self, record: &Record, finding: &Finding) {
+        // `Found` is the event in which a new primary reports the values that it holds.
+        if finding.property == no_lost_write::KIND.property
+            && let EventKind::Noted(ProtocolEvent::Found(stored)) = &record.what
+        {
+            let lost = self.writes.take_lost_without(stored);
+            self.record_losses(record, &lost);
         }
         if finding.property == durable::KIND.property
             && let EventKind::Noted(ProtocolEvent::Role { epoch: term, .. }) = record.what
@@ -49,34 +59,10 @@ impl LostWrites {
         }
     }
 
-    /// Records the acknowledged writes that a failover lost. A write is lost if it is newer than
-    /// the value that the new primary holds for the same key, or if it holds none.
-    fn record_failover_losses(&mut self, record: &Record, requests: &[Request]) {
-        // `Found` is the event in which a new primary reports the values that it holds.
-        let EventKind::Noted(ProtocolEvent::Found(stored)) = &record.what else { return };
-        let primary_values: BTreeMap<u64, u64> =
-            stored.iter().map(|version| (version.key, version.value)).collect();
-        let writes_by_key_and_value: BTreeMap<(u64, u64), &Request> = requests
-            .iter()
-            .filter(|request| request.is_success())
-            .filter_map(|request| Some((request.written()?, request)))
-            .collect();
-
-        let mut lost = BTreeSet::new();
-        for (&(key, _), write) in &writes_by_key_and_value {
-            // Every write has a unique value, so the primary's value identifies the write that
-            // survived. A write is newer if it began after that one had ended.
-            let is_lost = match primary_values.get(&key) {
-                Some(&value) => writes_by_key_and_value
-                    .get(&(key, value))
-                    .is_some_and(|surviving| write.operation.called_at > surviving.ended),
-                None => true,
-            };
-            if is_lost {
-                lost.insert(write.operation.call);
-            }
+    fn record_losses(&mut self, record: &Record, lost: &[LostWrite]) {
+        if !lost.is_empty() {
+            self.by_event.insert(record.id, lost.iter().map(|write| write.request).collect());
         }
-        self.by_failover.insert(record.id, lost);
     }
 
     /// Replays `trial` from its start, to find the writes that each lossy election lost.
@@ -87,7 +73,7 @@ impl LostWrites {
         for (event, election) in &self.lossy_elections {
             trial.run(election.at, |_, _| ControlFlow::Continue(()));
             if let Some(lost) = writes_missing_from_new_leader(&trial, election) {
-                self.by_failover.insert(*event, lost);
+                self.by_event.insert(*event, lost);
             }
         }
 
@@ -102,9 +88,9 @@ impl LostWrites {
         finding.property == durable::KIND.property && self.final_log.contains(&(client, serial))
     }
 
-    /// Lists the writes lost in the failover that a finding reports.
-    pub fn in_failover(&self, finding: &Finding) -> impl Iterator<Item = RequestId> {
-        self.by_failover.get(&finding.event).into_iter().flatten().copied()
+    /// Lists the writes lost in the event that a finding reports.
+    pub fn in_event(&self, finding: &Finding) -> impl Iterator<Item = RequestId> {
+        self.by_event.get(&finding.event).into_iter().flatten().copied()
     }
 }
 

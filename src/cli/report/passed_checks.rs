@@ -8,64 +8,11 @@ use itertools::Itertools;
 
 use super::Note;
 use super::closing_notes::NAMED_MAX;
-use super::collect_run_data::Request;
 use super::incident_section::ReportContext;
 use crate::lab::service_levels::Recovery;
-use crate::oracles::errors::{agreement, leader_completeness, state_machine_safety, validity};
-use crate::oracles::failures::{
-    available, latency_slo, linearizable, regular_register, windowed_slos,
-};
-use crate::oracles::progress::{
-    consensus_progress, membership_completeness, metastable, strong_completeness,
-};
-use crate::oracles::{Kind, Severity, State, Verdict, display_names};
-use crate::sim::Instant;
-
-/// The percentage of the run's last requests that must succeed to show a recovery.
-const RECOVERED_PERCENT: u64 = 90;
-
-/// What must happen in a run for a property to be tested. For example, agreement is not tested if
-/// no node decided anything, and a failure detector's completeness is not tested without a crash.
-enum Prerequisite {
-    Decision,
-    Crash,
-    Recovery,
-    EndedRequest,
-    SuccessfulRead,
-    SuccessfulRequest,
-    Nothing,
-}
-
-impl Prerequisite {
-    fn of(verdict: &Verdict) -> Prerequisite {
-        let consensus = [
-            &agreement::KIND,
-            &validity::KIND,
-            &state_machine_safety::KIND,
-            &leader_completeness::KIND,
-        ];
-        let completeness = [&membership_completeness::KIND, &strong_completeness::KIND];
-        let availability = [&available::KIND, &windowed_slos::SERVED, &consensus_progress::KIND];
-        let consistency = [&linearizable::KIND, &regular_register::KIND];
-        let is_about_requests = verdict.grade == Severity::Failure;
-
-        if is_about(verdict, &consensus) {
-            Prerequisite::Decision
-        } else if is_about(verdict, &completeness) {
-            Prerequisite::Crash
-        } else if is_about(verdict, &[&metastable::KIND]) {
-            Prerequisite::Recovery
-        } else if is_about(verdict, &availability) {
-            Prerequisite::EndedRequest
-        } else if is_about(verdict, &consistency) {
-            Prerequisite::SuccessfulRead
-        } else if is_about_requests {
-            Prerequisite::SuccessfulRequest
-        } else {
-            Prerequisite::Nothing
-        }
-    }
-}
+use crate::oracles::failures::{latency_slo, windowed_slos};
+use crate::oracles::progress::metastable;
+use crate::oracles::{Kind, Severity, State, Verdict, display_names, evidence};
 
 impl ReportContext<'_> {
     /// Returns the report's `passed` and `not tested` lines, which list the guarantees that were
@@ -137,36 +84,8 @@ impl ReportContext<'_> {
         is_about(verdict, &lenient) && self.is_degraded_graph()
     }
 
-    /// Returns whether the run exercised the property at all.
     fn is_tested(&self, verdict: &Verdict) -> bool {
-        let run = self.run;
-        match Prerequisite::of(verdict) {
-            Prerequisite::Decision => run.has_decision,
-            Prerequisite::Crash => run.has_crash,
-            Prerequisite::Recovery => self.has_recovered(),
-            Prerequisite::EndedRequest => !run.requests.is_empty(),
-            Prerequisite::SuccessfulRead => run
-                .requests
-                .iter()
-                .any(|request| request.is_success() && request.written().is_none()),
-            Prerequisite::SuccessfulRequest => run.requests.iter().any(Request::is_success),
-            Prerequisite::Nothing => true,
-        }
-    }
-
-    /// Returns whether a fault ended, and nearly all of the run's last requests then succeeded. The
-    /// last requests are those within the scenario's liveness bound (`progress_within`) of the end.
-    fn has_recovered(&self) -> bool {
-        let Some(first_healed) = self.run.faults.values().filter_map(|fault| fault.ended).min()
-        else {
-            return false;
-        };
-        let window = self.session.scenario().bounds.progress_within;
-        let since = first_healed.max(Instant(self.run.end.0.saturating_sub(window.0)));
-
-        let ended = self.run.count(|request| request.ended >= since);
-        let succeeded = self.run.count(|request| request.ended >= since && request.is_success());
-        succeeded > 0 && succeeded * 100 >= ended * RECOVERED_PERCENT
+        evidence::is_tested(verdict.property, self.session.panel().truth(), self.run.end)
     }
 }
 

@@ -14,7 +14,6 @@ use std::ops::ControlFlow;
 use crate::lab::replay::{Digest, Replay, Source};
 use crate::lab::scenario::Expectation;
 use crate::lab::{Position, Scenario, Trial, replay};
-use crate::oracles::failures::no_lost_write;
 use crate::oracles::{Severity, Signal, State, Verdict};
 use crate::sim::{Instant, TraceLevel};
 
@@ -154,13 +153,6 @@ fn rank(verdict: &Verdict) -> Rank {
 /// Returns whether a property can decide the verdict of the run. A deviation (abnormal behaviour
 /// that violates no guarantee) counts only if it is the failure that the scenario expects.
 fn affects_verdict(scenario: &Scenario, verdict: &Verdict) -> bool {
-    if verdict.property == no_lost_write::KIND.property
-        && !has_expectation(scenario, verdict.property)
-    {
-        // Ignore lost writes unless the scenario has an expectation about them. A lost write also
-        // violates a property about reads, which is reported instead.
-        return false;
-    }
     // A breach of a safety invariant always counts. A stall or a failure that clients see counts if
     // the protocol guarantees the property, or if the scenario asks about it.
     match verdict.grade {

@@ -163,9 +163,11 @@ pub(super) static CLUSTERS: [Cluster; 14] = [
         entry: &byzantine_generals::ENTRY,
         service: Service::Orders,
         protocol: "Generals()",
+        workload: "Register(clients: 6, rate_per_second: 20, reads_percent: 0)",
         target: first_node("the commander"),
         first_target: 2,
-        remark: "The commander is never replaced, and the rounds assume a bound on delays.",
+        remark: "The commander is never replaced, and the rounds assume a bound on delays. Clients \
+                 only give orders, because a traitor can answer a read with anything.",
         ..BYZANTINE
     },
     Cluster { entry: &two_phase_commit::ENTRY, protocol: "TwoPhaseCommit()", ..COMMIT },

@@ -100,6 +100,16 @@ impl Strength {
     }
 }
 
+/// A verdict is rare if fewer than this percentage of its cell's runs have it.
+const RARE_PERCENT: usize = 5;
+/// Follows a rare verdict in a table.
+pub(crate) const RARE_MARK: &str = "*";
+
+/// Explains `RARE_MARK`.
+pub(crate) fn rare_meaning() -> String {
+    format!("in under {RARE_PERCENT}% of the runs")
+}
+
 /// The result of one protocol against one failure class.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Cell {
@@ -134,6 +144,26 @@ pub(crate) struct Detail {
 }
 
 impl Cell {
+    pub(crate) fn is_rare(&self) -> bool {
+        let total: usize = self.runs.values().sum();
+        self.runs.get(&self.verdict).is_some_and(|runs| runs * 100 < total * RARE_PERCENT)
+    }
+
+    /// Returns `word`, which stands for this cell, with `RARE_MARK` if the verdict is rare.
+    pub(crate) fn marked(&self, word: &str) -> String {
+        if self.is_rare() { format!("{word}{RARE_MARK}") } else { word.to_owned() }
+    }
+
+    /// Returns the verdict for a heading, such as `unsafe in 1 of 400 runs` if it is rare.
+    pub(crate) fn verdict_phrase(&self) -> String {
+        let word = self.verdict.word();
+        if !self.is_rare() {
+            return word.to_owned();
+        }
+        let total: usize = self.runs.values().sum();
+        format!("{word} in {} of {total} runs", self.runs[&self.verdict])
+    }
+
     /// Returns the scenario of the worst run.
     pub(crate) fn scenario(&self) -> Option<Scenario> {
         let cluster = self.cluster()?;

@@ -22,8 +22,8 @@ use crate::lab::session::request_log::FinishedRequest;
 use crate::lab::{Scenario, Session};
 use crate::oracles::errors::atomic_commit::in_doubt::{IN_DOUBT, NON_BLOCKING};
 use crate::oracles::errors::membership_accuracy;
-use crate::oracles::errors::{false_suspicion, validity};
-use crate::oracles::failures::order_delivery;
+use crate::oracles::errors::{false_suspicion, integrity, validity};
+use crate::oracles::failures::{durable, order_delivery};
 use crate::oracles::progress::{eventual_delivery, membership_completeness, strong_completeness};
 use crate::oracles::{Finding, Kind};
 use crate::sim::{Instant, Span};
@@ -195,8 +195,14 @@ fn windows(session: &Session, service: Service, is_temporary: bool) -> Vec<Windo
 
 /// Returns whether the finding violates a safety property that the protocol claims.
 fn is_claimed_safety(service: Service, finding: &Finding) -> bool {
-    // Lamport, Shostak and Pease claim only IC1 and IC2: a Byzantine commander may invent an order.
-    let is_unclaimed = service == Service::Orders && finding.property == validity::KIND.property;
+    let is_unclaimed = match service {
+        // Lamport, Shostak and Pease claim only IC1 and IC2: a Byzantine commander may invent an
+        // order.
+        Service::Orders => finding.property == validity::KIND.property,
+        // A failure detector claims nothing about the service that its nodes run.
+        Service::Detector => properties::is(finding, &[&integrity::KIND, &durable::KIND]),
+        _ => false,
+    };
     finding.is_safety() && !is_unclaimed && !is_unpromised(finding)
 }
 

@@ -228,7 +228,7 @@ fn lost_state<'a>(
         FaultSpec::CrashRecovery { disk, .. } => disk == CrashDurability::Wiped,
         _ => false,
     };
-    if !is_wiped || !run.session.facts().uses_disk {
+    if !is_wiped {
         return None;
     }
 

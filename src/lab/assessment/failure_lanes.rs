@@ -36,8 +36,7 @@ impl<'a> Assessment<'a> {
         let mut lanes = Vec::new();
         self.add_findings(&mut lanes, &mut wrong_reads, &failed);
         self.add_silent_stalls(&mut lanes);
-        // `add_findings` has emptied `wrong_reads` if a violation explains them. Otherwise a
-        // Byzantine node has served them.
+        // `add_findings` has emptied `wrong_reads` if a violation explains them.
         if self.counts_since(Instant::ZERO).wrong_reads > 0 {
             add(&mut lanes, FailureKind::ForgedReads, wrong_reads);
         }

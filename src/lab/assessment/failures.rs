@@ -33,8 +33,8 @@ pub(crate) struct Failure<'a> {
 pub(crate) enum FailureKind<'a> {
     /// A guarantee to clients was violated. This is the newest finding of its property.
     Violation(&'a Finding),
-    /// A Byzantine node has served values that no client wrote. No guarantee covers its own
-    /// responses.
+    /// Reads have returned values that no client wrote, and no oracle has reported that. Only a
+    /// custom protocol can lack such an oracle.
     ForgedReads,
     /// Requests timed out, or were rejected or aborted.
     Failed,

@@ -10,7 +10,7 @@
 use super::resolve_service_graph::Names;
 use super::validate::RUN_MAX;
 use super::{
-    LatencySpec, Mechanism, NetworkSpec, PlaceSpec, Scenario, TopologySpec, VersionsSpec,
+    DiskSpec, LatencySpec, Mechanism, NetworkSpec, PlaceSpec, Scenario, TopologySpec, VersionsSpec,
     resolve_service_graph,
 };
 use crate::faults;
@@ -45,11 +45,12 @@ use crate::sim::kernel::faults::misconfiguration::STAGED_ROLLOUT;
 use crate::sim::model::disk::DiskSpec as SimDisk;
 use crate::sim::model::work_queue::{BULKHEAD, CAPACITY_LIMIT, DEADLINES, INBOX_FIRST, SHEDDING};
 use crate::sim::{
-    Address, CrashDurability, FaultPrimitive, Input, Instant, Latency, Network, NodeLocation, Plan,
-    Protocol, Service, Setup, Sim, Span, TimedInput, Topology, TraceLevel, TraceSink, World,
+    Address, Asks, CrashDurability, FaultPrimitive, Input, Instant, Latency, Network, NodeLocation,
+    Plan, Protocol, Service, Setup, Sim, Span, TimedInput, Topology, TraceLevel, TraceSink, World,
     WorldSnapshot,
 };
-use crate::workloads::{Actor, Monitor, Probe, RegisterClient, With};
+use crate::workloads::health_monitor::ProbedSystem;
+use crate::workloads::{Actor, Monitor, Probe, RegisterClient, RegisterSpec, With, WorkloadSpec};
 
 /// Builds the simulated world for a scenario. The trace records of time zero are written to `sink`.
 pub fn world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<dyn Sim> {
@@ -168,7 +169,7 @@ fn world_with_clients<P: Protocol>(
     let setup = Setup {
         disks,
         clients,
-        monitors: monitors(scenario, P::SERVICES),
+        monitors: monitors(scenario, probed_system(&protocol, scenario)),
         topology: Topology::new(locations_and_versions(scenario)),
         network: network(&scenario.network),
         service: service_model(scenario),
@@ -190,9 +191,19 @@ fn world_with_clients<P: Protocol>(
     Box::new(world)
 }
 
-/// Creates the scenario's monitors. `probes_services` is set if the nodes are the instances of a
-/// service graph.
-fn monitors(scenario: &Scenario, probes_services: bool) -> Vec<Actor> {
+fn probed_system<P: Protocol>(protocol: &P, scenario: &Scenario) -> ProbedSystem {
+    if P::SERVICES {
+        ProbedSystem::Services
+    } else if protocol.calls().asks == Asks::All {
+        ProbedSystem::Chain
+    } else if matches!(scenario.protocol, ProtocolSpec::Paxos(_) | ProtocolSpec::Swim(_)) {
+        ProbedSystem::ReadOnly
+    } else {
+        ProbedSystem::Store
+    }
+}
+
+fn monitors(scenario: &Scenario, system: ProbedSystem) -> Vec<Actor> {
     let mut monitors = Vec::new();
     for (spec, number) in scenario.monitors.iter().zip(1..) {
         let is_probe_enabled = match spec.probe {
@@ -203,7 +214,7 @@ fn monitors(scenario: &Scenario, probes_services: bool) -> Vec<Actor> {
         };
         let mut monitor =
             Monitor::new(number, *spec, scenario.nodes, scenario.clients(), is_probe_enabled);
-        monitor.set_probes_services(probes_services);
+        monitor.set_system(system);
         monitors.push(Actor::Monitor(monitor));
     }
     monitors
@@ -258,14 +269,24 @@ fn facts_for_oracles(scenario: &Scenario) -> ScenarioFacts {
         ProtocolSpec::Gossip(spec) => !spec.rumours && !spec.anti_entropy,
         _ => false,
     };
-    let is_bft = matches!(
-        scenario.protocol,
-        ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_)
-    );
+    let has_independent_orders = scenario.is_byzantine_generals();
+    let hashes_operations = has_independent_orders
+        || matches!(
+            scenario.protocol,
+            ProtocolSpec::Paxos(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Pbft(_)
+        );
+    let start = match &scenario.workload {
+        // A script decides the first election itself.
+        _ if scenario.is_scripted() => Span::ZERO,
+        WorkloadSpec::Register(load) => load.start,
+        WorkloadSpec::Silent => RegisterSpec::default().start,
+    };
     ScenarioFacts {
+        first_request: Instant::ZERO + start,
         wipes_disks: scenario.disk.mood == CrashDurability::Wiped,
         starts_without_gossip,
-        can_undo_decisions: is_bft && scenario.bound().liars > 0,
+        hashes_operations,
+        has_independent_orders,
     }
 }
 
@@ -481,6 +502,13 @@ fn latency(spec: &LatencySpec) -> Latency {
         LatencySpec::Fixed(span) => Latency::Fixed(*span),
         LatencySpec::Uniform(range) => Latency::Uniform(*range.0.start(), *range.0.end()),
         LatencySpec::Exponential { min, tail } => Latency::Exponential { min: *min, tail: *tail },
+    }
+}
+
+impl DiskSpec {
+    /// Returns the longest time that an fsync usually takes while there is no fault.
+    pub(super) fn longest_sync(&self) -> Span {
+        latency(&self.sync).longest()
     }
 }
 

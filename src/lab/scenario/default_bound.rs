@@ -5,11 +5,17 @@ use super::validate::RUN_MAX;
 use super::{BoundsSpec, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::gossip::{ExchangeDirection, GossipSpec, LINES_MAX};
+use crate::protocols::pbft::{DOUBLINGS_MAX, PbftSpec};
 use crate::protocols::quorum_store::{DIGEST_MAX, QuorumSpec};
 use crate::protocols::swim::Swim;
 use crate::protocols::three_phase_commit::ThreePhaseCommitSpec;
-use crate::sim::Span;
+use crate::sim::{Span, SpanRange};
 use crate::workloads::WorkloadSpec;
+
+/// Number of elections, or ballots, that may be needed, because the first ones can split the vote.
+const ELECTIONS: u64 = 3;
+/// Number of round trips for a change of leader and the first request after it.
+const ROUND_TRIPS: u64 = 5;
 
 /// Number of protocol periods that SWIM is allowed, per doubling of the group, to probe a crashed
 /// member and to spread the result.
@@ -40,13 +46,74 @@ pub(super) fn progress_within(scenario: &Scenario) -> Span {
         ProtocolSpec::PhiAccrual(spec) => usual + spec.initial_wait().min(RUN_MAX),
         ProtocolSpec::Swim(spec) => usual + swim_wait(&Swim::new(nodes, spec.clone())),
         ProtocolSpec::Gossip(spec) => usual.max(gossip_time(spec, nodes, stored_keys(scenario))),
-        ProtocolSpec::ThreePhaseCommit(spec) => usual.max(termination_time(spec, nodes)),
-        ProtocolSpec::QuorumStore(spec) if spec.reconciliation => {
-            usual.max(anti_entropy_time(spec, nodes, stored_keys(scenario)))
-        }
-        _ => usual,
+        ProtocolSpec::Mesh(_) => usual,
+        _ => usual.max(recovery_time(scenario, nodes)),
     };
     Span::secs(bound.0.div_ceil(Span::secs(1).0)).min(RUN_MAX)
+}
+
+/// Returns how long a protocol that serves requests may need to do so again, after it has lost as
+/// many nodes as it tolerates.
+fn recovery_time(scenario: &Scenario, nodes: u16) -> Span {
+    let down = u64::from(scenario.bound().down);
+    let attempt = attempt_timeout(scenario);
+    // A client tries one node after another, and each crashed one costs it a timeout.
+    let search = periods(down + 1, attempt);
+    let longest = |range: &SpanRange| *range.0.end();
+    let timers = match &scenario.protocol {
+        ProtocolSpec::Raft(spec) => periods(ELECTIONS, longest(&spec.election_timeout)) + search,
+        ProtocolSpec::MultiPaxos(spec) => {
+            periods(ELECTIONS, longest(&spec.election_timeout)) + search
+        }
+        ProtocolSpec::Paxos(spec) => {
+            periods(ELECTIONS, longest(&spec.timeout) + longest(&spec.wait)) + search
+        }
+        // The backups hear of a request only when its client retries.
+        ProtocolSpec::Pbft(spec) => attempt + pbft_view_changes(spec, down),
+        // Each crashed proposer costs a round, which has up to three timeouts.
+        ProtocolSpec::Tendermint(spec) => {
+            let increases = periods(down * (down + 1) / 2, spec.delta);
+            periods(3, periods(down + 1, spec.timeout) + increases)
+        }
+        // Allow twice as long for each view, because the timeout may have doubled.
+        ProtocolSpec::HotStuff(spec) => periods(2 * (down + 1), spec.timeout),
+        // One lease may have to expire at the lock server, and another at a replica.
+        ProtocolSpec::PrimaryBackup(spec) => {
+            let takeover = longest(&spec.poll) + longest(&spec.resend);
+            periods(2, spec.lease + spec.margin) + takeover + attempt
+        }
+        ProtocolSpec::TwoPhaseCommit(spec) => {
+            let inquiry = longest(&spec.decision_timeout) + longest(&spec.ack_timeout);
+            longest(&spec.vote_timeout) + inquiry + attempt
+        }
+        ProtocolSpec::ThreePhaseCommit(spec) => termination_time(spec, nodes),
+        // A request may wait for the rounds of an earlier order, and then for its own.
+        ProtocolSpec::Generals(spec) => {
+            periods(2 * (u64::from(spec.depth_for(nodes)) + 1), longest(&spec.round)) + attempt
+        }
+        ProtocolSpec::QuorumStore(spec) if spec.reconciliation => {
+            return anti_entropy_time(spec, nodes, stored_keys(scenario)).max(search);
+        }
+        _ => search,
+    };
+    let round_trip = periods(2, scenario.network.longest_latency()) + scenario.disk.longest_sync();
+    timers + periods(ROUND_TRIPS, round_trip)
+}
+
+/// Returns how long a client waits for a node. A script sends its requests to nodes of its choice,
+/// and sets long timeouts to prevent retries, so those do not count.
+fn attempt_timeout(scenario: &Scenario) -> Span {
+    match &scenario.workload {
+        WorkloadSpec::Register(load) if !scenario.is_scripted() => load.timeout.min(load.deadline),
+        _ => Span::ZERO,
+    }
+}
+
+/// Returns the time to get past `down` crashed primaries, with one timeout to spare. The timeout
+/// doubles with each view change after the first (Castro and Liskov 1999, §4.5.2).
+fn pbft_view_changes(spec: &PbftSpec, down: u64) -> Span {
+    let timeouts = (0..down).map(|view| 1 << view.saturating_sub(1).min(DOUBLINGS_MAX.into()));
+    periods(timeouts.sum::<u64>() + 1, spec.view_timeout)
 }
 
 /// Returns the length of `count` periods, capped at the longest run.

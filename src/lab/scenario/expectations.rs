@@ -144,6 +144,7 @@ impl Judgement {
         Some(match lack {
             MissingEvidence::Requests => "no request was made".to_owned(),
             MissingEvidence::EnoughRequests(count) => format!("too few requests ended ({count})"),
+            MissingEvidence::Writes => "no write was requested".to_owned(),
             MissingEvidence::Responses => "no request was answered".to_owned(),
             MissingEvidence::Outcomes(count) => {
                 format!("requests are overdue at the end ({count})")

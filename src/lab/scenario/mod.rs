@@ -422,7 +422,7 @@ pub struct BoundsSpec {
     /// The latency SLO: the longest acceptable response time.
     pub on_time: Span,
     /// The liveness bound: once the system is stable, it must commit again within this time. If a
-    /// scenario file omits it, a failure detector also gets the time that it needs by design.
+    /// scenario file omits it, it follows from the protocol's timers and the cluster's size.
     pub progress_within: Span,
     /// The longest time for which a replica may lack a write that was already acknowledged.
     pub lag: Span,

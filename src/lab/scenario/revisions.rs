@@ -18,15 +18,16 @@ struct Release {
 }
 
 /// All releases, newest first.
-const RELEASES: [Release; 8] = [
-    Release { version: "0.8.0", replaced_since: 0 },
-    Release { version: "0.7.0", replaced_since: 0 },
-    Release { version: "0.6.0", replaced_since: 0 },
-    Release { version: "0.5.0", replaced_since: 0 },
-    Release { version: "0.4.0", replaced_since: 1 },
-    Release { version: "0.3.0", replaced_since: 2 },
-    Release { version: "0.2.0", replaced_since: 15 },
-    Release { version: "0.1.0", replaced_since: 16 },
+const RELEASES: [Release; 9] = [
+    Release { version: "0.9.0", replaced_since: 0 },
+    Release { version: "0.8.0", replaced_since: 1 },
+    Release { version: "0.7.0", replaced_since: 1 },
+    Release { version: "0.6.0", replaced_since: 1 },
+    Release { version: "0.5.0", replaced_since: 1 },
+    Release { version: "0.4.0", replaced_since: 2 },
+    Release { version: "0.3.0", replaced_since: 3 },
+    Release { version: "0.2.0", replaced_since: 16 },
+    Release { version: "0.1.0", replaced_since: 17 },
 ];
 
 /// Lists the releases to which a name can be pinned.
@@ -156,9 +157,9 @@ mod tests {
             .replace("“facebook-2021”", "“facebook-2021@0.2.0”");
         assert_eq!(pin(text, "0.2.0"), expected);
         let releases = |text| pinned_versions(text).iter().map(|it| it.release).collect::<Vec<_>>();
-        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.8.0", "0.3.0", "0.1.0"]);
-        assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.8.0", "0.2.0"]);
-        assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.8.0", "0.4.0"]);
+        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.9.0", "0.3.0", "0.1.0"]);
+        assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.9.0", "0.2.0"]);
+        assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.9.0", "0.4.0"]);
         assert!(releases(r#"Named("steady")"#).is_empty());
     }
 }

@@ -66,7 +66,8 @@ struct Control {
 }
 
 /// Returns whether a record can count as a difference. A fault's own records cannot, and a timer or
-/// a flipped bit counts only by what follows from it.
+/// a flipped bit counts only by what follows from it. A search for missing values is no event of
+/// the run.
 const fn is_compared(record: &Record) -> bool {
     !matches!(
         record.what,
@@ -75,6 +76,7 @@ const fn is_compared(record: &Record) -> bool {
             | EventKind::Healed(_)
             | EventKind::Corrupted { .. }
             | EventKind::Fired { .. }
+            | EventKind::Missing(_)
     )
 }
 
@@ -154,7 +156,11 @@ impl Activations {
             self.note_touch(touch, run);
         }
 
-        let is_about_fault = matches!(record.what, EventKind::Pulled { .. } | EventKind::Healed(_));
+        // A search for missing values cites the latest fault, whether or not that has acted.
+        let is_about_fault = matches!(
+            record.what,
+            EventKind::Pulled { .. } | EventKind::Healed(_) | EventKind::Missing(_)
+        );
         if is_about_fault || self.latent.is_empty() {
             return;
         }

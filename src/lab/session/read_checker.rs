@@ -17,7 +17,6 @@ use imbl::OrdMap;
 use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation::judged;
 use crate::oracles::Operation;
-use crate::oracles::errors::integrity;
 use crate::oracles::failures::{linearizable, regular_register};
 use crate::sim::client::DELETED;
 use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, Record};
@@ -50,15 +49,14 @@ pub(crate) struct ReadChecker {
 }
 
 impl ReadChecker {
-    /// Returns a checker, unless the scenario's protocol guarantees nothing about reads.
+    /// Returns a checker, unless the scenario is a service graph, whose responses carry no values.
     pub(crate) fn new(scenario: &Scenario) -> Option<ReadChecker> {
+        if scenario.is_service_graph() {
+            return None;
+        }
         let properties = judged(scenario);
         let guarantees_freshness = properties.contains(&linearizable::KIND.property)
             || properties.contains(&regular_register::KIND.property);
-        let guarantees_integrity = properties.contains(&integrity::KIND.property);
-        if !guarantees_freshness && !guarantees_integrity {
-            return None;
-        }
         Some(ReadChecker { allows_stale: !guarantees_freshness, ..ReadChecker::default() })
     }
 

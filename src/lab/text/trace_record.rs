@@ -87,6 +87,13 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         // Do not say how many writes were lost. For a wiped disk, the count would miss the writes
         // from before the node last started.
         EventKind::Forgot { .. } => format!("{node}'s disk {} data", tense.pick("loses", "lost")),
+        EventKind::Missing(values) => {
+            let keys = match &values[..] {
+                [only] => format!("k{}", only.key),
+                _ => english::count(values.len(), "key"),
+            };
+            format!("no node {} the last acknowledged value of {keys}", tense.pick("has", "had"))
+        }
         EventKind::Corrupted { spot: site } => {
             format!("a bit {} {} {node}", tense.pick("flips", "flipped"), site.words())
         }
@@ -203,6 +210,7 @@ fn protocol_event(node: &str, event: &ProtocolEvent, terms: &Terminology, tense:
         | ProtocolEvent::Prepared { .. }
         | ProtocolEvent::Decided { .. }
         | ProtocolEvent::Holds(_)
+        | ProtocolEvent::Superseded(_)
         | ProtocolEvent::Found(_)
         | ProtocolEvent::Stored { .. } => format!("{node} {}", data_change(event, terms, tense)),
     }
@@ -234,6 +242,9 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
         ProtocolEvent::Decided { slot, .. } => terms.settles.replace('#', &slot.to_string()),
         ProtocolEvent::Holds(StoredVersion { key, value, .. }) => {
             format!("{} k{key} = {}", tense.pick("now holds", "stored"), format_value(*value))
+        }
+        ProtocolEvent::Superseded(StoredVersion { key, .. }) => {
+            format!("{} an outdated update of k{key}", tense.pick("ignores", "ignored"))
         }
         ProtocolEvent::Found(keys) => {
             let begins = tense.pick("begins", "started");

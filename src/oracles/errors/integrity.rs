@@ -1,8 +1,8 @@
 //! Integrity: no replica stores, and no client reads, a value that no client wrote.
 //!
 //! A store that propagates the newest version also propagates a forged or corrupt value, so
-//! agreement among replicas proves nothing. A Byzantine node can return values that no replica
-//! stores, so reads are not checked once a Byzantine fault has been injected.
+//! agreement among replicas proves nothing. A faulty node can also return a value that no replica
+//! stores, so every read is checked too.
 
 use std::collections::BTreeSet;
 
@@ -12,20 +12,15 @@ use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::client::DELETED;
 use crate::sim::event_and_timer_text::format_value;
-use crate::sim::{
-    ClientReport, EventKind, FaultPrimitive, Op, Outcome, ProtocolEvent, Record, StoredVersion,
-};
+use crate::sim::{ClientReport, EventKind, Op, Outcome, ProtocolEvent, Record, StoredVersion};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
 pub static KIND: Kind = Kind {
     property: "integrity",
     grade: Severity::Breach,
-    says: "No node stores a value that no client wrote.",
-    hears: Subscriptions::COPIES
-        .and(Subscriptions::CALLS)
-        .and(Subscriptions::PROBES)
-        .and(Subscriptions::REST),
+    says: "No node stores or returns a value that no client wrote.",
+    hears: Subscriptions::COPIES.and(Subscriptions::CALLS).and(Subscriptions::PROBES),
     make: |_, _| Box::new(Integrity::default()),
 };
 
@@ -36,7 +31,7 @@ pub(crate) static PROPERTY: Property = Property {
     violation: "corrupt value",
     is_safety: true,
     class: None,
-    headline: Headline::safety(180, "CORRUPT", "No client wrote that value."),
+    headline: Headline::safety(7, "CORRUPT", "No client wrote that value."),
 };
 
 /// Tracks the values that clients wrote, and the keys for which a violation has already been
@@ -48,8 +43,6 @@ struct Integrity {
     /// Keys that a client deleted.
     deleted: OrdSet<u64>,
     reported_keys: BTreeSet<u64>,
-    /// Whether a Byzantine fault has been injected, so that responses may be forged.
-    has_byzantine_fault: bool,
 }
 
 impl Oracle for Integrity {
@@ -64,11 +57,7 @@ impl Oracle for Integrity {
                 op,
                 outcome: Outcome::Read(Some(value)),
                 ..
-            }) if !self.has_byzantine_fault => self.check_read(record, op.key(), *value, out),
-            // A fault takes effect. `Lie` makes a node Byzantine.
-            EventKind::Pulled { lever: primitive, .. } => {
-                self.has_byzantine_fault |= matches!(**primitive, FaultPrimitive::Lie { .. });
-            }
+            }) => self.check_read(record, op.key(), *value, out),
             // A node reports one version when it stores it, and all of them after a restart.
             EventKind::Noted(ProtocolEvent::Holds(stored)) => {
                 self.check_stored_version(record, stored, out);

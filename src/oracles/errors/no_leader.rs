@@ -40,7 +40,7 @@ impl Oracle for NoLeader {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if !changes_leaders(&record.what) {
+        if !changes_leaders(&record.what) || truth.is_starting(record.at) {
             return;
         }
         // Report nothing until the first leader has been elected, because a new cluster always

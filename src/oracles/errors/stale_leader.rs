@@ -38,7 +38,7 @@ impl Oracle for StaleLeader {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if !changes_leaders(&record.what) {
+        if !changes_leaders(&record.what) || truth.is_starting(record.at) {
             return;
         }
         let Some((newest_epoch, election)) = truth.last_led() else { return };

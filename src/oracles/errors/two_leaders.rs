@@ -42,7 +42,7 @@ impl Oracle for TwoLeaders {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if !changes_leaders(&record.what) {
+        if !changes_leaders(&record.what) || truth.is_starting(record.at) {
             return;
         }
         let Some(node) = record.who else { return };

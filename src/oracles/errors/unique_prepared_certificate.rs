@@ -10,7 +10,7 @@
 //! In PBFT, a *prepared certificate* is a quorum of matching votes that assign a request to a
 //! sequence number (a *slot*). A *view* is the tenure of one primary.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
@@ -26,7 +26,7 @@ pub static KIND: Kind = Kind {
     grade: Severity::Breach,
     says: "Within a view, at most one request is prepared for each sequence number (Castro and \
            Liskov 1999, §4.2).",
-    hears: Subscriptions::VOTES.and(Subscriptions::REST),
+    hears: Subscriptions::VOTES,
     make: |_, _| Box::new(UniqueCertificate::default()),
 };
 
@@ -52,8 +52,6 @@ struct FirstCertificate {
     /// The node that reported it.
     node: Address,
     event: EventId,
-    /// Whether another node has reported it too.
-    is_confirmed: bool,
 }
 
 /// The oracle for unique certificates. It remembers the first prepared request for each sequence
@@ -72,17 +70,11 @@ impl Oracle for UniqueCertificate {
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
         let Some(node) = record.who else { return };
-        match record.what {
-            EventKind::Noted(ProtocolEvent::Prepared { slot, entry }) => {
-                self.check_certificate(record, node, slot, entry, out);
-                if self.certificates.len() > CERTIFICATES_MAX {
-                    let (_, remaining) = self.certificates.without_min();
-                    self.certificates = remaining;
-                }
-            }
-            // A crash lost the node's last `writes` disk writes.
-            EventKind::Forgot { writes } => self.forget_lost_certificates(node, writes),
-            _ => {}
+        let EventKind::Noted(ProtocolEvent::Prepared { slot, entry }) = record.what else { return };
+        self.check_certificate(record, node, slot, entry, out);
+        if self.certificates.len() > CERTIFICATES_MAX {
+            let (_, remaining) = self.certificates.without_min();
+            self.certificates = remaining;
         }
     }
 
@@ -102,9 +94,8 @@ impl UniqueCertificate {
         out: &mut Vec<Signal>,
     ) {
         let view = entry.epoch;
-        let certificate = FirstCertificate { entry, node, event: record.id, is_confirmed: false };
+        let certificate = FirstCertificate { entry, node, event: record.id };
         let first = self.certificates.entry((slot, view)).or_insert(certificate);
-        first.is_confirmed |= first.node != node;
         if first.entry.holds_same(&entry) || self.reported_slots.contains(&slot) {
             return;
         }
@@ -117,23 +108,6 @@ impl UniqueCertificate {
             first.node
         );
         out.push(KIND.raised(record, Subject::Slot(slot), &[first.event, record.id], text));
-    }
-
-    /// Forgets the unconfirmed certificates that `node` may have lost with its last `lost_writes`
-    /// disk writes. Each certificate takes at least one write, so only its newest `lost_writes`
-    /// certificates can be affected.
-    fn forget_lost_certificates(&mut self, node: Address, lost_writes: u64) {
-        let oldest_first: BTreeMap<EventId, _> = self
-            .certificates
-            .iter()
-            .filter(|(_, certificate)| certificate.node == node)
-            .map(|(key, certificate)| (certificate.event, (*key, *certificate)))
-            .collect();
-        for (key, certificate) in oldest_first.values().rev().take(lost_writes as usize) {
-            if !certificate.is_confirmed {
-                self.certificates.remove(key);
-            }
-        }
     }
 }
 
@@ -150,18 +124,6 @@ mod tests {
             ["0.001s + slot 1: n3 has a prepared certificate for c1#1 in slot 1 of view 0, \
                  but n4 has one for c2#1"]
         );
-    }
-
-    #[test]
-    fn a_crash_undoes_only_a_recent_certificate_that_no_other_node_has() {
-        let violations = |before: &str| {
-            let script = format!("0 n3 prepares 1 0 c1#1; {before}; 5 n4 prepares 1 0 c2#1");
-            signals("one certificate a number", 4, &script).len()
-        };
-        assert_eq!(violations("2 n3 forgets 1"), 0);
-        assert_eq!(violations("2 n2 forgets 1"), 1);
-        assert_eq!(violations("1 n2 prepares 1 0 c1#1; 2 n3 forgets 1"), 1);
-        assert_eq!(violations("1 n3 prepares 2 0 c1#2; 2 n3 forgets 1"), 1);
     }
 
     #[test]

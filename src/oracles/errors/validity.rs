@@ -1,7 +1,12 @@
 //! Validity: every decided value was requested by a client (Lamport 2001, §2.1: only a value that
 //! has been proposed may be chosen). No-ops are exempt.
+//!
+//! A request's ID is not enough, because a bit flip or a Byzantine node can change its value. So the
+//! operation is compared too, unless the entry has only the hash of a block of signed requests.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use imbl::OrdMap;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::describe_entry;
@@ -32,9 +37,8 @@ pub(crate) static PROPERTY: Property = Property {
 /// already been reported.
 #[derive(Clone, Debug, Default)]
 struct Validity {
-    /// Contiguous ranges of request keys (`CallId::key`), as first and last key. Clients number
-    /// requests sequentially, so each usually needs one range.
-    requested_ranges: BTreeMap<u64, u64>,
+    /// The hash of each request's operation, by `CallId::key`.
+    requested: OrdMap<u64, u64>,
     reported_slots: BTreeSet<u64>,
 }
 
@@ -43,11 +47,13 @@ impl Oracle for Validity {
         &KIND
     }
 
-    fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
+    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match record.what {
-            EventKind::Client(ClientReport::Called { call, .. }) => self.record_request(call.key()),
+            EventKind::Client(ClientReport::Called { call, op }) => {
+                self.requested.insert(call.key(), Slot::content_of(op));
+            }
             EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
-                self.check_decision(record, slot, entry, out);
+                self.check_decision(record, truth, slot, entry, out);
             }
             _ => {}
         }
@@ -59,42 +65,40 @@ impl Oracle for Validity {
 }
 
 impl Validity {
-    /// Adds a request's key to the range that contains or directly precedes it, or starts a new
-    /// one.
-    fn record_request(&mut self, key: u64) {
-        if let Some((_, last)) = self.requested_ranges.range_mut(..=key).next_back()
-            && key <= *last + 1
-        {
-            *last = key.max(*last);
-        } else {
-            self.requested_ranges.insert(key, key);
-        }
-    }
-
-    fn check_decision(&mut self, record: &Record, slot: u64, entry: Slot, out: &mut Vec<Signal>) {
+    fn check_decision(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        slot: u64,
+        entry: Slot,
+        out: &mut Vec<Signal>,
+    ) {
         let Some(node) = record.who else { return };
         // A no-op carries no request, and is exempt.
         let Some(request_key) = entry.request_key() else { return };
-        if self.was_requested(request_key) {
+        // The first decision of the slot has been checked already.
+        let is_repeated = truth.first_decided().is_none()
+            && truth.decision().is_some_and(|first| first.entry.holds_same(&entry));
+        if is_repeated {
             return;
         }
 
+        let flaw = match self.requested.get(&request_key) {
+            None => ", which no client had requested",
+            Some(content) if truth.facts.hashes_operations && *content != entry.content => {
+                " with a value that its client had not requested"
+            }
+            Some(_) => return,
+        };
         if self.reported_slots.insert(slot) {
-            let value = describe_entry(entry);
-            let text =
-                format!("{node} decided {value} in slot {slot}, which no client had requested");
+            let text = format!("{node} decided {} in slot {slot}{flaw}", describe_entry(entry));
             out.push(KIND.raised(record, Subject::Slot(slot), &[record.id], text));
         }
-    }
-
-    fn was_requested(&self, key: u64) -> bool {
-        self.requested_ranges.range(..=key).next_back().is_some_and(|(_, last)| key <= *last)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::oracles::test_support::signals;
 
     #[test]
@@ -115,16 +119,5 @@ mod tests {
         let script = "0 c1 calls 1 write 2 9; 1 c1 gives-up 1; 2 n1 decides 1 1 c1#1; \
                      3 n1 decides 2 1 noop";
         assert_eq!(signals("validity", 3, script), Vec::<String>::new());
-    }
-
-    #[test]
-    fn numbers_that_a_client_left_out_were_not_called() {
-        let mut oracle = Validity::default();
-        for key in [5, 6, 7, 7, 9, 10, 3] {
-            oracle.record_request(key);
-        }
-        let called: Vec<u64> = (0..=12).filter(|key| oracle.was_requested(*key)).collect();
-        assert_eq!(called, [3, 5, 6, 7, 9, 10]);
-        assert_eq!(oracle.requested_ranges.len(), 3);
     }
 }

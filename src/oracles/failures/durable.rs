@@ -1,16 +1,25 @@
 //! Durability: an acknowledged write is never lost.
 //!
-//! A write is lost when a node that lacks it becomes leader, because followers truncate their logs
-//! to match. It is also lost when a different entry is committed in its slot. Neither case requires
-//! a read to be detected.
+//! No read is needed to detect a loss. A write is lost if:
+//!
+//! - no node has it any more, or a newer value of its key;
+//! - a node that lacks it in its log becomes leader, because followers truncate their logs to
+//!   match; or
+//! - a different entry is committed in its slot, before or after the acknowledgement arrives.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+
+use imbl::OrdSet;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::finding::{describe_entry, request_for_key};
+use crate::oracles::finding_facts::Request;
+use crate::oracles::state::acknowledged_writes::{AcknowledgedWrites, REPORTED_WRITES_MAX};
 use crate::oracles::state::log_tracker::Decision;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{Address, EventKind, ProtocolEvent, Record, Role};
+use crate::sim::{
+    Address, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Record, Role, Slot,
+};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -18,7 +27,7 @@ pub static KIND: Kind = Kind {
     property: "durable",
     grade: Severity::Failure,
     says: "An acknowledged write is never lost.",
-    hears: Subscriptions::ROLES.and(Subscriptions::DECISIONS),
+    hears: Subscriptions::ROLES.and(Subscriptions::DECISIONS).and(AcknowledgedWrites::NEEDS),
     make: |_, _| Box::new(Durable::default()),
 };
 
@@ -32,15 +41,20 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(10, "LOST WRITE", "Durability is violated."),
 };
 
-/// Maximum number of lost writes reported per election, oldest first. One election can lose a whole
-/// log.
-const REPORTED_WRITES_MAX: usize = 8;
-
-/// The durability oracle. It records the acknowledged writes that were later lost.
 #[derive(Clone, Debug, Default)]
 struct Durable {
-    /// The request keys (`CallId::key`) of the lost writes.
-    lost: BTreeSet<u64>,
+    writes: AcknowledgedWrites,
+    /// The writes that have been reported.
+    lost: OrdSet<Request>,
+    /// The pending requests in whose slot another entry has been committed.
+    displaced: BTreeMap<Request, Displacement>,
+}
+
+#[derive(Clone, Debug)]
+struct Displacement {
+    /// The record of the other entry's commit.
+    event: EventId,
+    cause: String,
 }
 
 impl Oracle for Durable {
@@ -49,23 +63,37 @@ impl Oracle for Durable {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(node) = record.who else { return };
+        let mut missing = self.writes.observe(record);
+        missing.retain(|write| !self.lost.contains(&write.request));
+        for write in missing.iter().take(REPORTED_WRITES_MAX) {
+            self.lost.insert(write.request);
+            out.push(write.signal(&KIND, record));
+        }
+
+        let Some(who) = record.who else { return };
         match record.what {
-            EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch }) => {
-                self.check_new_leader(record, truth, node, epoch, out);
+            // A Multi-Paxos leader reports no log, because it fetches the entries that it lacks.
+            EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch })
+                if truth.exposure().has_append =>
+            {
+                self.check_new_leader(record, truth, who, epoch, out);
             }
-            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
-                // If the slot was committed before with another request, that request is
-                // overwritten.
-                let was_already_decided = truth.first_decided().is_none();
-                if was_already_decided
-                    && let Some(first) = truth.decision()
-                    && first.entry.value != entry.value
+            // A general's order is no log entry: the commander may obey it alone.
+            EventKind::Noted(ProtocolEvent::Decided { slot, entry })
+                if !truth.facts.has_independent_orders =>
+            {
+                self.check_decision(record, truth, (who, slot, entry), out);
+            }
+            EventKind::Client(ClientReport::Returned { call, outcome, .. }) => {
+                let request = (call.client, call.serial);
+                if let Some(Displacement { event, cause }) = self.displaced.remove(&request)
+                    && outcome == Outcome::Written
                 {
-                    let other = describe_entry(entry);
-                    let cause = format!("{node} committed {other} in its place (log entry {slot})");
-                    self.report_loss(record, first, &cause, out);
+                    self.report(record, request, &[event, record.id], &cause, out);
                 }
+            }
+            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+                self.displaced.remove(&(call.client, call.serial));
             }
             _ => {}
         }
@@ -102,25 +130,64 @@ impl Durable {
             let term = truth.epoch_word();
             let cause =
                 format!("{leader}, the leader of {term} {epoch}, lacks it (log entry {slot})");
-            self.report_loss(record, decision, &cause, out);
+            self.report_if_acknowledged(record, decision, &cause, out);
         }
     }
 
-    /// Reports the loss of a committed entry, if it is an acknowledged write that has not been
-    /// reported yet.
-    fn report_loss(
+    /// Checks whether `node` has committed `entry` in a slot that belongs to another request.
+    fn check_decision(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        (node, slot, entry): (Address, u64, Slot),
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(first) = truth.decision() else { return };
+        let is_conflict = first.entry.value != entry.value;
+        // A retry of a displaced request has got a new slot.
+        if (is_conflict || truth.first_decided().is_some())
+            && let Some(request) = request_for_key(entry.value)
+        {
+            self.displaced.remove(&request);
+        }
+        if !is_conflict {
+            return;
+        }
+
+        let other = describe_entry(entry);
+        let cause = format!("{node} committed {other} in its place (log entry {slot})");
+        self.report_if_acknowledged(record, first, &cause, out);
+        if let Some(pending) = truth.history().pending(first.entry.value) {
+            self.displaced.entry(pending.call).or_insert(Displacement { event: record.id, cause });
+        }
+    }
+
+    fn report_if_acknowledged(
         &mut self,
         record: &Record,
         decision: &Decision,
         cause: &str,
         out: &mut Vec<Signal>,
     ) {
-        let Some(ack_event) = decision.acknowledged else { return };
-        let Some((client, serial)) = request_for_key(decision.entry.value) else { return };
-        if self.lost.insert(decision.entry.value) {
+        if let Some(acknowledgement) = decision.acknowledged
+            && let Some(request) = request_for_key(decision.entry.value)
+        {
+            self.report(record, request, &[acknowledgement, record.id], cause, out);
+        }
+    }
+
+    /// Reports the loss of a write, unless it has been reported before.
+    fn report(
+        &mut self,
+        record: &Record,
+        (client, serial): Request,
+        evidence: &[EventId],
+        cause: &str,
+        out: &mut Vec<Signal>,
+    ) {
+        if self.lost.insert((client, serial)).is_none() {
             let text = format!("write {client}#{serial} was acknowledged, but {cause}");
-            let subject = Subject::Call(client, serial);
-            out.push(KIND.raised(record, subject, &[ack_event, record.id], text));
+            out.push(KIND.raised(record, Subject::Call(client, serial), evidence, text));
         }
     }
 }
@@ -152,6 +219,40 @@ mod tests {
             ["0.011s + c1#1: write c1#1 was acknowledged, but n3 committed c2#1 in its place \
                  (log entry 1)"]
         );
+    }
+
+    #[test]
+    fn the_order_of_commits_and_the_acknowledgement_does_not_matter() {
+        let call = "0 F1 injected; 0 c1 calls 1 write 2 9";
+        let [own, other] = ["n2 decides 1 1 c1#1", "n3 decides 1 1 c2#1"];
+        for [first, second, third] in
+            [["c1 returns 1 ok", own, other], [own, other, "c1 returns 1 ok"]]
+        {
+            let script = format!("{call}; 1 {first}; 2 {second}; 3 {third}");
+            assert_eq!(signals("durable", 3, &script).len(), 1, "{script}");
+        }
+        let retried =
+            format!("{call}; 1 {own}; 2 {other}; 3 n3 decides 2 1 c1#1; 4 c1 returns 1 ok");
+        assert_eq!(signals("durable", 3, &retried), [""; 0]);
+    }
+
+    #[test]
+    fn a_missing_value_is_lost_unless_a_write_that_may_be_newer_remains() {
+        let lost = |between: &str, remaining: &str| {
+            let script = format!(
+                "0 c1 calls 1 write 2 8; 1 c1 returns 1 ok; 2 c1 calls 2 write 2 9; {between}; \
+                 4 c1 returns 2 ok; 9 n1 misses 2 9 {remaining}"
+            );
+            signals("durable", 3, &script)
+        };
+        assert_eq!(
+            lost("", "8"),
+            ["0.009s + c1#2: write c1#2 was acknowledged, but no node has its value of k2"]
+        );
+        assert_eq!(lost("", "").len(), 2);
+        assert_eq!(lost("", "77").len(), 2, "a corrupt value replaces nothing");
+        assert_eq!(lost("3 c2 calls 1 write 2 10", "8 10"), [""; 0]);
+        assert_eq!(lost("3 c2 calls 1 write 2 0", ""), [""; 0], "it may have been deleted");
     }
 
     #[test]

@@ -7,18 +7,20 @@
 //! - No replica ever stores the write. This is checked shortly after the acknowledgement, in
 //!   `report_unstored_writes`.
 //! - Every replica that stored the write loses it, with no newer version to replace it. This is
-//!   checked after each restart, in `report_lost_writes`.
+//!   checked when the simulator finds it on no node, and by version after each restart, in
+//!   `report_lost_writes`.
 //!
 //! Each attempt of a retried write may get its own version. The write is not lost while one of them
 //! *survives*: some replica stores that version of the key, or a higher one.
 
 use std::cmp::Ordering;
 
-use imbl::{OrdMap, Vector};
+use imbl::{OrdMap, OrdSet, Vector};
 use smallvec::SmallVec;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::finding_facts::Request;
+use crate::oracles::state::acknowledged_writes::{AcknowledgedWrites, REPORTED_WRITES_MAX};
 use crate::oracles::{
     GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
@@ -34,7 +36,7 @@ pub static KIND: Kind = Kind {
     property: "no lost update",
     grade: Severity::Failure,
     says: "An acknowledged write stays on at least one replica until a later write replaces it.",
-    hears: Subscriptions::CALLS.and(Subscriptions::COPIES).and(Subscriptions::LIVES),
+    hears: Subscriptions::LIVES.and(AcknowledgedWrites::NEEDS),
     make: |_, _| Box::new(NoLostUpdate::default()),
 };
 
@@ -47,9 +49,6 @@ pub(crate) static PROPERTY: Property = Property {
     class: Some(FailureClass::Value),
     headline: Headline::safety(20, "LOST WRITE", "Durability is violated."),
 };
-
-/// Maximum number of keys for which a lost write is reported after one node restart.
-const REPORTED_KEYS_MAX: usize = 8;
 
 /// How long after its acknowledgement a write may still be on its way to the replicas.
 const IN_FLIGHT_MAX: Span = Span::millis(100);
@@ -89,8 +88,9 @@ struct NoLostUpdate {
     acked: OrdMap<u64, Vector<AckedWrite>>,
     /// For each replica, the version that it stores of each key.
     replicas: SmallMap<Address, OrdMap<u64, Version>>,
-    /// The keys whose newest acknowledged write is lost, each with that write's request ID.
-    lost: OrdMap<u64, Request>,
+    writes: AcknowledgedWrites,
+    /// The writes that have been reported.
+    lost: OrdSet<Request>,
     /// The acknowledged writes that no replica has stored yet, oldest first.
     unstored: Vector<UnstoredWrite>,
 }
@@ -102,6 +102,12 @@ impl Oracle for NoLostUpdate {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.report_unstored_writes(record, out);
+        let mut missing = self.writes.observe(record);
+        missing.retain(|write| !self.lost.contains(&write.request));
+        for write in missing.iter().take(REPORTED_WRITES_MAX) {
+            self.lost.insert(write.request);
+            out.push(write.signal(&KIND, record));
+        }
 
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Holds(stored)), Some(node)) => {
@@ -145,9 +151,10 @@ impl NoLostUpdate {
             && record.at.since(write.acked_at) >= IN_FLIGHT_MAX
         {
             self.unstored.pop_front();
-            if self.versions.contains_key(&write.value) {
+            if self.versions.contains_key(&write.value) || self.lost.contains(&write.request) {
                 continue;
             }
+            self.lost.insert(write.request);
             let (client, serial) = write.request;
             let (earlier_client, earlier_serial) = write.earlier.request;
             let text = format!(
@@ -179,6 +186,7 @@ impl NoLostUpdate {
         if let Some(earlier) = self.highest_before(key, write.called_at)
             && earlier.version > version
         {
+            self.lost.insert(write.call);
             let (client, serial) = write.call;
             let (earlier_client, earlier_serial) = earlier.request;
             let text = format!(
@@ -268,13 +276,13 @@ impl NoLostUpdate {
             .filter(|(key, write)| {
                 let is_gone =
                     self.newest_stored_version(*key).is_none_or(|newest| newest < write.version);
-                is_gone && self.lost.get(key) != Some(&write.request)
+                is_gone && !self.lost.contains(&write.request)
             })
-            .take(REPORTED_KEYS_MAX)
+            .take(REPORTED_WRITES_MAX)
             .collect();
 
         for (key, write) in newly_lost {
-            self.lost.insert(key, write.request);
+            self.lost.insert(write.request);
             let (client, serial) = write.request;
             let text = format!(
                 "write {client}#{serial} was acknowledged, but no replica has its value of k{key}"

@@ -284,6 +284,10 @@ impl Convergence {
                 self.partition_detector.record_write(replica, writer, record.at);
                 self.record_stored(record, replica, stored, out);
             }
+            (EventKind::Noted(ProtocolEvent::Superseded(stored)), Some(replica)) => {
+                let (_, writer) = stored.version;
+                self.partition_detector.record_write(replica, writer, record.at);
+            }
             // The replica has crashed, paused, restarted or resumed.
             (EventKind::Life(process_state), Some(replica)) if replica.is_node() => {
                 self.partition_detector.record_up(replica, record.at);

@@ -33,7 +33,9 @@ use crate::oracles::misbehaviour::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
-use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
+use crate::sim::{
+    Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span, StoredVersion,
+};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -216,10 +218,11 @@ impl EventualDelivery {
         match &record.what {
             // The node has stored a new version.
             EventKind::Noted(ProtocolEvent::Holds(stored)) => {
-                let (_, writer) = stored.version;
-                self.partition_detector.record_write(node, writer, record.at);
-                self.one_way_detector.record_delivery(node, writer);
+                self.record_arrival(node, stored, record.at);
                 self.deliveries.record_stored(record, node, stored);
+            }
+            EventKind::Noted(ProtocolEvent::Superseded(stored)) => {
+                self.record_arrival(node, stored, record.at);
             }
             // The node reports all the versions that it has, as it does after a restart.
             EventKind::Noted(ProtocolEvent::Found(recovered)) => {
@@ -230,6 +233,13 @@ impl EventualDelivery {
             EventKind::Life(state) => self.on_process_state(node, *state, record.at),
             _ => {}
         }
+    }
+
+    /// Records that an update has travelled from its writer to `node`.
+    fn record_arrival(&mut self, node: Address, update: &StoredVersion, now: Instant) {
+        let (_, writer) = update.version;
+        self.partition_detector.record_write(node, writer, now);
+        self.one_way_detector.record_delivery(node, writer);
     }
 
     /// Records that a node has crashed, paused, restarted or resumed. A Byzantine node always

@@ -3,11 +3,11 @@
 //! If keys are written often, each update that such a node misses or fails to spread is soon
 //! superseded, so none stays undelivered for long. The detector therefore adds up the time that a
 //! node spends waiting, over all updates. For example, n3 misses ten updates in a row, and each is
-//! superseded after 1 s. Its wait to receive is then 10 s. The wait ends when n3 stores any update
-//! from another node.
+//! superseded after 1 s. Its wait to receive is then 10 s. The wait ends when any update from another
+//! node reaches n3, even an outdated one.
 //!
 //! The eventual delivery oracle drives the detector. It calls `record_delivery` for each
-//! stored update, `sample` at intervals with the waiting nodes, and `overdue` to get the result.
+//! update that arrives, `sample` at intervals with the waiting nodes, and `overdue` to get the result.
 
 use std::collections::BTreeSet;
 
@@ -52,7 +52,7 @@ pub(super) struct OneWayDetector {
 }
 
 impl OneWayDetector {
-    /// Records that `receiver` stored an update that `writer` created. This shows that `receiver`
+    /// Records that `receiver` got an update that `writer` created. This shows that `receiver`
     /// can receive and that `writer` can send. A node that stores its own update shows neither.
     pub fn record_delivery(&mut self, receiver: Address, writer: Address) {
         if receiver != writer {

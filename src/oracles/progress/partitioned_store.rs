@@ -2,7 +2,7 @@
 //!
 //! A newer version supersedes an older one. If both sides of a partition accept writes, each side's
 //! own writes hide the updates that it never received, so neither appears to lag for long. The
-//! partition shows only in that neither side stores anything that the other wrote.
+//! partition shows only in that neither side receives anything that the other wrote.
 
 use imbl::OrdMap;
 
@@ -19,14 +19,14 @@ pub(super) struct Divergence {
     pub key: u64,
 }
 
-/// Tracks when each node last stored a write from each other node.
+/// Tracks when each node last received a write from each other node.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionDetector {
     /// Two groups of nodes count as partitioned if they exchange no writes for this long. This is
     /// twice the delivery time bound, so that a write made in the first half of the period has had
     /// time to arrive.
     silence_min: Span,
-    /// The last time that a node stored another node's write, by (receiver, writer).
+    /// The last time that a node received another node's write, by (receiver, writer).
     last_received: OrdMap<(Address, Address), Instant>,
     /// The last time that each node came up. A recently restarted node has received no writes yet,
     /// and must not be mistaken for one side of a partition.
@@ -45,7 +45,7 @@ impl PartitionDetector {
         }
     }
 
-    /// Records that `receiver` stored a write from `writer`.
+    /// Records that `receiver` got a write from `writer`.
     pub fn record_write(&mut self, receiver: Address, writer: Address, now: Instant) {
         if receiver != writer {
             self.last_received.insert((receiver, writer), now);

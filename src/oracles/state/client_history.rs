@@ -111,11 +111,9 @@ impl History {
         }
     }
 
-    /// Marks the pending requests that were decided after slot `last` as undecided again.
-    pub(super) fn forget_slots_after(&mut self, last: u64) {
-        for open in self.open.values_mut() {
-            open.slot = open.slot.filter(|slot| *slot <= last);
-        }
+    /// Returns the request with this `CallId::key`, if it is pending.
+    pub(crate) fn pending(&self, request_key: u64) -> Option<&Operation> {
+        self.open.get(&request_key)
     }
 
     /// Returns the operation that the last observed record completed, if any.

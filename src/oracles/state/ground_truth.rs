@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use imbl::OrdMap;
 
 use super::client_history::History;
+use super::exposure::Exposure;
 use super::log_tracker::{Decision, Entry, Log, LogTracker};
 use super::observed_health::ObservedHealth;
 use super::scenario_facts::ScenarioFacts;
@@ -115,6 +116,7 @@ pub struct GroundTruth {
     tolerated_nodes: u16,
     /// The time within which a settled cluster must make progress.
     progress_bound: Span,
+    deadline: Span,
 
     members: Vec<Member>,
     /// The number of paused or crashed nodes.
@@ -136,8 +138,9 @@ pub struct GroundTruth {
     settled_since: Option<Instant>,
 
     logs: LogTracker,
-    /// The highest slot (log index) that two different nodes have decided.
-    last_shared_slot: u64,
+    /// The acknowledgements that came before their write's first decision, by `CallId::key`.
+    early_acknowledgements: OrdMap<u64, EventId>,
+    exposure: Exposure,
     history: History,
     observed_health: ObservedHealth,
     has_transactions: bool,
@@ -160,6 +163,7 @@ impl GroundTruth {
             epoch_noun: bounds.epoch,
             tolerated_nodes: 0,
             progress_bound: bounds.progress_within,
+            deadline: bounds.deadline,
             members: vec![Member::default(); usize::from(nodes)],
             stopped_count: 0,
             byzantine: Vec::new(),
@@ -172,7 +176,8 @@ impl GroundTruth {
             stable_since: Some(Instant::ZERO),
             settled_since: Some(Instant::ZERO),
             logs: LogTracker::default(),
-            last_shared_slot: 0,
+            early_acknowledgements: OrdMap::new(),
+            exposure: Exposure::default(),
             history: History::default(),
             observed_health: ObservedHealth::new(nodes, bounds.on_time),
             has_transactions: false,
@@ -283,9 +288,30 @@ impl GroundTruth {
         &self.logs
     }
 
+    /// Returns what has happened so far that could reveal a violation.
+    pub(crate) const fn exposure(&self) -> &Exposure {
+        &self.exposure
+    }
+
+    /// Returns the time within which a settled cluster must make progress.
+    pub(crate) const fn progress_bound(&self) -> Span {
+        self.progress_bound
+    }
+
+    /// Returns the time after which a client gives up on a request.
+    pub(crate) const fn deadline(&self) -> Span {
+        self.deadline
+    }
+
     /// Returns the history of client requests.
     pub fn history(&self) -> &History {
         &self.history
+    }
+
+    /// Returns whether the cluster is still electing its first leader, without a fault. Two nodes
+    /// can time out at nearly the same moment, and one then replaces the other. That is no error.
+    pub(crate) fn is_starting(&self, now: Instant) -> bool {
+        now < self.facts.first_request && !self.exposure().has_fault
     }
 
     /// Returns whether a response with this outcome rejects or aborts its request.
@@ -366,8 +392,6 @@ impl GroundTruth {
             (EventKind::Noted(event), Some(node)) => self.on_protocol_event(record, node, event),
             (EventKind::Life(state), Some(node)) => self.on_process_state(record, node, *state),
             (EventKind::Booted, Some(node)) => self.on_boot(node),
-            // A crash has lost disk writes.
-            (EventKind::Forgot { .. }, Some(node)) => self.undo_unshared_decisions(node),
             (EventKind::Client(report), _) => self.on_client_report(record, report),
             (EventKind::Injected(fault), _) => {
                 self.active_faults.insert(*fault, record.id);
@@ -388,6 +412,10 @@ impl GroundTruth {
             }
             _ => {}
         }
+
+        let mut exposure = self.exposure;
+        exposure.observe(record, self);
+        self.exposure = exposure;
     }
 
     fn member_mut(&mut self, node: Address) -> Option<&mut Member> {
@@ -490,12 +518,14 @@ impl GroundTruth {
 
     /// If a client's write has been acknowledged, marks its slot in the decided log.
     fn on_client_report(&mut self, record: &Record, report: &ClientReport) {
-        let ClientReport::Returned { outcome: Outcome::Written, op, .. } = report else { return };
+        let ClientReport::Returned { outcome: Outcome::Written, call, op } = report else { return };
         self.has_value = true;
-        if let Op::Write { .. } = op
-            && let Some(slot) = self.history.just_completed().and_then(|operation| operation.slot)
-        {
+        let (Op::Write { .. }, Some(write)) = (op, self.history.just_completed()) else { return };
+        if let Some(slot) = write.slot {
             self.logs.acknowledge(slot, record.id);
+        } else if !self.active_faults.is_empty() {
+            // The node that decided first may be Byzantine, or not have waited for its disk.
+            self.early_acknowledgements.insert(call.key(), record.id);
         }
     }
 
@@ -545,13 +575,9 @@ impl GroundTruth {
     }
 
     /// Records that a node has decided `slot`, that is, learned which entry is committed there.
-    /// Only the first decision of a slot enters the decided log. A later one by another node shows
-    /// that the slot is shared.
+    /// Only the first decision of a slot enters the decided log.
     fn decide(&mut self, slot: u64, decision: Decision) {
         if let Some(first) = self.logs.find(slot) {
-            if first.by != decision.by {
-                self.last_shared_slot = self.last_shared_slot.max(slot);
-            }
             self.decision = Some(*first);
             return;
         }
@@ -562,6 +588,9 @@ impl GroundTruth {
         self.decision = Some(decision);
         if let Some(request_key) = decision.entry.request_key() {
             self.history.record_decided_slot(request_key, slot);
+            if let Some(acknowledgement) = self.early_acknowledgements.remove(&request_key) {
+                self.logs.acknowledge(slot, acknowledgement);
+            }
         }
 
         // A decision that fills a gap extends the decided log by several slots. `extend_match`
@@ -569,30 +598,6 @@ impl GroundTruth {
         for _ in len_before..self.logs.len() {
             for member in &mut self.members {
                 member.log.extend_match(&self.logs);
-            }
-        }
-    }
-
-    /// Removes the decisions at the end of the decided log that only `node` has made, back to the
-    /// last acknowledged write.
-    ///
-    /// `node` has just lost disk writes. In some protocols, a node counts its own vote before that
-    /// vote is synced or sent. Its latest decisions may then rest on a vote that no longer exists,
-    /// and no other node or client has seen them.
-    fn undo_unshared_decisions(&mut self, node: Address) {
-        if !self.facts.can_undo_decisions {
-            return;
-        }
-        let len_min = self.last_shared_slot.max(self.logs.acknowledged());
-        let mut len = self.logs.len();
-        while len > len_min && self.logs.get(len).is_some_and(|decision| decision.by == node) {
-            len -= 1;
-        }
-        if len < self.logs.len() {
-            self.logs.truncate(len);
-            self.history.forget_slots_after(len);
-            for member in &mut self.members {
-                member.log.recompute_match(&self.logs);
             }
         }
     }

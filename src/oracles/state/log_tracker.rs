@@ -245,15 +245,6 @@ impl LogTracker {
         }
     }
 
-    /// Shortens the decided prefix to `len` slots.
-    pub(super) fn truncate(&mut self, len: u64) {
-        self.decided_prefix.truncate(len as usize);
-        self.cumulative_hash = self.hash_at(len).unwrap_or(0);
-        for last in self.last_slot_by_epoch.values_mut() {
-            *last = len.min(*last);
-        }
-    }
-
     fn hash_at(&self, slot: u64) -> Option<u64> {
         self.get(slot).map(|decision| decision.cumulative_hash)
     }

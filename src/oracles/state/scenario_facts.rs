@@ -1,13 +1,18 @@
 //! Facts of a scenario that the oracles need, and that its trace does not show.
 
+use crate::sim::Instant;
+
 #[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct ScenarioFacts {
+    /// When the clients begin. The cluster has until then to elect its first leader.
+    pub first_request: Instant,
     /// Whether every crash wipes the node's disk, even without a disk fault.
     pub wipes_disks: bool,
     /// Whether a gossip cluster starts with both rumours and anti-entropy off.
     pub starts_without_gossip: bool,
-    /// Whether replicas count their own vote before it is durable, and hold back their responses
-    /// until then. If a crash loses that vote and a Byzantine replica denies its own, a decision
-    /// that nobody has seen is undone.
-    pub can_undo_decisions: bool,
+    /// Whether the `content` of a decided entry is the hash of its operation, and not of a block.
+    pub hashes_operations: bool,
+    /// Whether each decision is about an order of its own, as for the Byzantine generals.
+    pub has_independent_orders: bool,
 }

@@ -142,7 +142,8 @@ pub static ENTRY: Entry = Entry {
     title: "agreement on a commander's order despite Byzantine generals",
     bears: "m traitors among at least 3m + 1 generals; any number with signed orders",
     breaks: "a third or more traitors; a late message, since a missing order defaults to retreat; \
-             a commander that loses its record of orders; with a Byzantine commander, the loyal \
+             a commander that loses its record of orders; a restart of all generals, who keep \
+             their orders in memory; with a Byzantine commander, the loyal \
              generals may agree on an order that no client requested",
     ordinary: "The commander sends an order and the lieutenants relay it to each other. All loyal \
                lieutenants should then obey the same order.",
@@ -160,7 +161,17 @@ pub static ENTRY: Entry = Entry {
         "a fabricated order",
         "that it received no order",
     ],
-    judged: &["IC1", "IC2", "validity", "order delivery", "available", "on time", "progress"],
+    judged: &[
+        "IC1",
+        "IC2",
+        "validity",
+        "integrity",
+        "durable",
+        "order delivery",
+        "available",
+        "on time",
+        "progress",
+    ],
     messages: &[&ORDER, &REPORT, &SIGNED_ORDER, &SIGNED_REPORT],
     make: || ProtocolSpec::Generals(GeneralsSpec::default()),
 };
@@ -372,6 +383,8 @@ impl Protocol for Generals {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Generals>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         out.note(ProtocolEvent::Role { role: self.role(me), epoch: 0 });
@@ -414,6 +427,13 @@ impl Protocol for Generals {
             Delta::Lived => {}
             Delta::Begun(slot) => stable.last_issued = stable.last_issued.max(*slot),
         }
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        // The commander may acknowledge an order before the lieutenants' last round has ended.
+        let undecided = state.received_orders.values().flat_map(ReceivedOrders::all);
+        let undecided = undecided.filter(move |order| order.key == key).map(|order| order.value);
+        state.store.get(&key).copied().into_iter().chain(undecided)
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

@@ -99,6 +99,11 @@ impl ReceivedOrders {
         self.signed.iter().map(signed_content)
     }
 
+    /// Lists every version of the order that has arrived, signed or not.
+    pub(super) fn all(&self) -> impl Iterator<Item = Order> {
+        self.oral.values().copied().chain(self.signed()).flatten()
+    }
+
     /// Counts the oral messages recorded so far by what they say.
     pub(super) fn tally(&self) -> OrderTally {
         tally(self.oral.values())

@@ -32,7 +32,7 @@ fn request_id(request: &Request) -> CallId {
     *call
 }
 
-/// Returns whether a request is signed by the client that it names.
+/// Returns whether a request is signed by the client or monitor that it names.
 pub fn is_genuine(request: &Request) -> bool {
     let client = request_id(request).client;
     request.signer() == client && !client.is_node()
@@ -188,6 +188,11 @@ impl Block {
 
     pub fn requests(&self) -> &[Request] {
         &self.requests
+    }
+
+    /// Lists the values that the block writes to `key`.
+    pub(crate) fn values_of(&self, key: u64) -> impl Iterator<Item = u64> {
+        self.requests.iter().filter_map(move |request| request.value().1.value_for(key))
     }
 
     /// Returns whether a replica with this store may vote for the block. It must contain 1 to

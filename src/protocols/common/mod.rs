@@ -8,6 +8,7 @@ pub(crate) mod former_labels;
 pub mod kv_store;
 pub(crate) mod leader_rotation;
 mod moment;
+pub(crate) mod own_vote;
 pub(crate) mod quorum_and_timeout_summary;
 pub(crate) mod topic;
 pub(crate) mod transaction_diagram;

@@ -303,6 +303,12 @@ impl Records {
         }
     }
 
+    /// Lists the committed value of `key`, and those that transactions in doubt would write.
+    pub(crate) fn values_of(&self, key: u64) -> impl Iterator<Item = u64> {
+        let in_doubt = self.prepared.values().filter(move |prepared| prepared.write.key == key);
+        self.store.read(key).into_iter().chain(in_doubt.map(|prepared| prepared.write.value))
+    }
+
     /// Returns the first invariant that a participant's records and locks violate.
     pub(crate) fn broken_invariant(&self, locks: &Locks) -> Option<&'static str> {
         if locks.held.len() != self.prepared.len() {

@@ -23,6 +23,9 @@ pub(super) struct Step<'a> {
     /// is reported in the trace only at the end. A message's random latency depends on its position
     /// among the handler's outputs, so an earlier report would change that latency.
     pub stale_sender: Option<Address>,
+    /// Updates that arrived after a newer version, one for each writer. They too are reported at the
+    /// end.
+    superseded: Vec<StoredVersion>,
 }
 
 /// The result of merging a received update.
@@ -39,7 +42,7 @@ pub(super) enum MergeResult {
 
 impl<'a> Step<'a> {
     pub fn new(gossip: &'a Gossip, state: &'a mut State, out: &'a mut Outbox<Gossip>) -> Step<'a> {
-        Step { gossip, state, out, stale_sender: None }
+        Step { gossip, state, out, stale_sender: None, superseded: Vec::new() }
     }
 
     /// Handles one event.
@@ -54,6 +57,9 @@ impl<'a> Step<'a> {
         // Record that a tombstone stopped an old value from spreading.
         if let Some(from) = self.stale_sender {
             self.out.note(ProtocolEvent::Contained { by: "death certificate", from });
+        }
+        for stored in self.superseded {
+            self.out.note(ProtocolEvent::Superseded(stored));
         }
     }
 
@@ -103,8 +109,8 @@ impl<'a> Step<'a> {
             return;
         }
 
-        let signature =
-            if self.gossip.spec.update_signatures { self.out.signed_request() } else { None };
+        // Keep the signature even if nobody checks it yet, because that can be turned on later.
+        let signature = self.out.signed_request();
         self.store(&Update { key, claim: Claim { version, value }, seal: signature });
     }
 
@@ -125,6 +131,13 @@ impl<'a> Step<'a> {
                 && self.blocks_resurrection(item, update.key, update.claim.version)
             {
                 self.stale_sender = Some(from);
+            }
+            // If a key is written often, this may be the only sign that the writer's updates arrive.
+            let stored = update.stored_version();
+            let (_, writer) = stored.version;
+            let is_noted = self.superseded.iter().any(|other| other.version.1 == writer);
+            if item.claim > update.claim && writer != self.state.address() && !is_noted {
+                self.superseded.push(stored);
             }
             // In synchronous mode, an update that two peers send in one round is new both times.
             let counts_as_new = item.claim == update.claim && self.arrived_this_round(item.learnt);

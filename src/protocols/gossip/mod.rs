@@ -249,7 +249,7 @@ pub static ENTRY: Listed = Listed {
         "a fabricated value with a winning version",
         "that it has no updates, and already had the sender's",
     ],
-    judged: &["integrity", "resurrection", "available", "on time", "eventual delivery"],
+    judged: &["integrity", "resurrection", "durable", "available", "on time", "eventual delivery"],
     messages: &[&RUMOURS, &ASK, &FEEDBACK, &COMPARE, &UPDATES],
     make: || ProtocolSpec::Gossip(GossipSpec::default()),
 };
@@ -285,6 +285,8 @@ impl Protocol for Gossip {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Gossip>) -> State {
         let me = me.node().expect("only members of the group run the protocol");
         // Draw a random offset for this node's timers, so that the nodes gossip at different
@@ -313,6 +315,14 @@ impl Protocol for Gossip {
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         delta.persist(stable);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        state.items.get(&key).map(|item| item.claim.value).into_iter()
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.items.get(&key).map(|item| item.claim.value).into_iter()
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

@@ -124,13 +124,12 @@ impl Step<'_> {
         let mut feedback: SmallVec<[RumourFeedback; 1]> = SmallVec::new();
         for update in updates {
             let result = self.merge(from, update);
-            if result != MergeResult::Rejected {
-                feedback.push(RumourFeedback {
-                    key: update.key,
-                    version: update.claim.version,
-                    already_known: result == MergeResult::Known,
-                });
-            }
+            // A rejected update counts as known. Its sender would otherwise spread it for ever.
+            feedback.push(RumourFeedback {
+                key: update.key,
+                version: update.claim.version,
+                already_known: result != MergeResult::New,
+            });
         }
 
         // Tell the UI what the message caused. One without rumours is only a request for them.

@@ -15,7 +15,7 @@ use crate::sim::{Address, Instant, StoredVersion};
 pub struct Item {
     /// The stored value and its version.
     pub claim: Claim,
-    /// The client's signature, if update signatures are enabled.
+    /// The client's signature.
     pub seal: Option<ClientSignature>,
     /// Local time at which this node received the item.
     pub learnt: Instant,

@@ -43,7 +43,7 @@ impl Step<'_> {
             Event::Timeout(Timer::View) => self.on_view_timeout(),
             Event::Timeout(Timer::Retry) => self.retransmit(),
             Event::Request { call, .. } => self.on_client_request(call),
-            Event::Saved(_) => return,
+            Event::Saved(write_id) => return self.state.own_vote.on_saved(write_id, self.out),
         }
         self.propose();
         self.update_view_timer();
@@ -127,7 +127,8 @@ impl Step<'_> {
     /// leader must then extend that block, and only its voters are sure to have its ancestors.
     pub fn save(&mut self) {
         let blocks = self.state.tree.values().cloned().collect();
-        self.out.save(Delta::Promise(self.state.promise.clone(), blocks));
+        let write_id = self.out.save(Delta::Promise(self.state.promise.clone(), blocks));
+        self.state.own_vote.cast(write_id);
     }
 
     /// Records in the trace whether this replica is the leader of its current view.
@@ -217,7 +218,8 @@ impl Step<'_> {
         block.execute(&mut self.state.store, |call, applied| {
             self.state.slots += 1;
             let entry = block.slot(call);
-            self.out.note(ProtocolEvent::Decided { slot: self.state.slots, entry });
+            let decided = ProtocolEvent::Decided { slot: self.state.slots, entry };
+            self.state.own_vote.report(decided, self.out);
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
                 self.out.answer(call, outcome);
             }

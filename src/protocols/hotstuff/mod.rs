@@ -92,7 +92,7 @@ pub use crate::compat::types::protocols_hotstuff::*;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
-    Outbox, Protocol, ProtocolEvent, Report, Role, Span, Terminology, TimerKind,
+    Outbox, Protocol, ProtocolEvent, Report, Role, Span, Terminology, TimerKind, WriteId,
 };
 
 /// Maximum number of times that the view timeout doubles. It doubles after every `f + 1`
@@ -215,6 +215,8 @@ impl Protocol for HotStuff {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<HotStuff>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = State::new(me);
@@ -232,12 +234,26 @@ impl Protocol for HotStuff {
         state
     }
 
+    fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
+        crashed.own_vote.report_kept(up_to, out);
+    }
+
     fn step(&self, state: &mut State, event: Event<HotStuff>, out: &mut Outbox<HotStuff>) {
         Step { hotstuff: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         delta.persist(stable);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        let undecided = state.tree.values().flat_map(move |block| block.values_of(key));
+        state.store.read(key).into_iter().chain(undecided)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        let decided = stable.chain.iter().rev().map(|decided| &decided.block);
+        stable.branch.iter().chain(decided).flat_map(move |block| block.values_of(key))
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

@@ -15,6 +15,7 @@ use imbl::Vector;
 use super::message::{Branch, Certificate, Entry, Message, Phase, TimeoutVote, Vote};
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
+use crate::protocols::common::own_vote::OwnVote;
 use crate::sim::{Signed, Slot};
 
 /// The voting state that must survive a crash, so that a replica never votes twice or against its
@@ -103,6 +104,7 @@ pub struct DecidedBlock {
 pub struct State {
     /// This replica's number.
     pub me: u16,
+    pub(super) own_vote: OwnVote,
 
     // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
@@ -160,6 +162,7 @@ impl State {
     pub fn new(me: u16) -> State {
         State {
             me,
+            own_vote: OwnVote::default(),
             chain: Vector::new(),
             slots: 0,
             store: Store::default(),

@@ -11,10 +11,10 @@
 use std::sync::Arc;
 
 use super::Pbft;
-use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement, request_id};
-use crate::protocols::common::blocks_and_mempool::faults_tolerated;
+use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement};
+use crate::protocols::common::blocks_and_mempool::{faults_tolerated, is_genuine};
 use crate::protocols::common::leader_rotation;
-use crate::sim::{Address, Signed};
+use crate::sim::Signed;
 
 /// Proof of a stable checkpoint: a quorum signed the same state digest (§4.3).
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -188,12 +188,6 @@ impl Pbft {
         true
     }
 
-    /// Returns whether a request is signed by the client that it names.
-    pub fn is_signed_by_client(request: &Request) -> bool {
-        let client = request_id(request).client;
-        request.signer() == client && matches!(client, Address::Client(_))
-    }
-
     /// Returns whether a pre-prepare is signed by its view's primary and matches the attached
     /// request.
     pub fn is_order(&self, order: &Order) -> bool {
@@ -201,7 +195,7 @@ impl Pbft {
         statement.phase == Phase::PrePrepare
             && self.signer(&order.said) == Some(self.primary(statement.view))
             && statement.digest == Digest::of(order.request.as_ref())
-            && order.request.as_ref().is_none_or(Pbft::is_signed_by_client)
+            && order.request.as_ref().is_none_or(is_genuine)
     }
 
     /// Returns whether a stable checkpoint proof is valid.
@@ -240,7 +234,7 @@ impl Pbft {
         commits.len() >= self.quorum()
             && self.are_distinct_replicas(commits.iter())
             && commits.iter().all(|commit| *commit.value() == expected)
-            && request.as_ref().is_none_or(Pbft::is_signed_by_client)
+            && request.as_ref().is_none_or(is_genuine)
     }
 
     /// Returns whether a view-change message and all its certificates are valid (§4.4).

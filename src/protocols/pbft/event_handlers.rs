@@ -14,7 +14,7 @@
 use super::message::{Message, Statement};
 use super::state::{Delta, Slot, State, Watch};
 use super::{Pbft, Timer};
-use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role};
+use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, WriteId};
 
 /// A replica's configuration, state and outbox, borrowed while it handles one event.
 pub struct Step<'a> {
@@ -92,6 +92,13 @@ impl Step<'_> {
     /// Writes a change to disk. Later messages are held until the write is durable.
     pub fn save(&mut self, delta: Delta) {
         self.out.save(delta);
+    }
+
+    /// Writes the change that this replica's next vote depends on. Returns the ID of the write.
+    pub fn save_vote(&mut self, delta: Delta) -> WriteId {
+        let write_id = self.out.save(delta);
+        self.state.own_vote.cast(write_id);
+        write_id
     }
 
     /// Signs a prepare or commit, stores it locally and broadcasts it.

@@ -121,7 +121,7 @@ use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 pub use crate::compat::types::protocols_pbft::*;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
-    Outbox, Protocol, Report, Span, Terminology, TimerKind,
+    Outbox, Protocol, Report, Span, Terminology, TimerKind, WriteId,
 };
 
 /// Maximum number of pending requests. Further requests are dropped, and their clients retry.
@@ -328,6 +328,8 @@ impl Protocol for Pbft {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Pbft>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = self.state_from_disk(me, disk);
@@ -340,12 +342,28 @@ impl Protocol for Pbft {
         state
     }
 
+    fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
+        crashed.own_vote.report_kept(up_to, out);
+    }
+
     fn step(&self, state: &mut State, event: Event<Pbft>, out: &mut Outbox<Pbft>) {
         Step { pbft: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         delta.persist(stable);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        let requests = state.unexecuted_slots().flat_map(|slot| slot.requests.values());
+        let values = requests.filter_map(move |request| request.value().1.value_for(key));
+        state.store.read(key).into_iter().chain(values)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        let orders = stable.log().values().rev().filter_map(DurableSlot::latest_order);
+        let values = orders.filter_map(move |order| order.request?.value().1.value_for(key));
+        values.chain(stable.checkpoint.store.read(key))
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

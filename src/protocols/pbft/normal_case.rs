@@ -18,11 +18,12 @@
 
 use std::sync::Arc;
 
+use super::WAITING_MAX;
 use super::certificates::Prepared;
 use super::event_handlers::Step;
 use super::message::{Digest, Message, Order, Phase, Request, Statement, request_id};
 use super::state::{Delta, Slot, Waiting};
-use super::{Pbft, WAITING_MAX};
+use crate::protocols::common::blocks_and_mempool::is_genuine;
 use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::{
     Address, CallId, DecisionKind, Outcome, ProtocolEvent, Reaction, Reason, Signed,
@@ -65,7 +66,7 @@ impl Step<'_> {
 
     /// Handles a request forwarded by a backup.
     pub(super) fn on_forwarded_request(&mut self, from: Address, request: Request) {
-        if !Pbft::is_signed_by_client(&request) {
+        if !is_genuine(&request) {
             return self.report_containment("client signature", from);
         }
         let call = request_id(&request);
@@ -143,7 +144,7 @@ impl Step<'_> {
         let digest = Digest::of(Some(&request));
         let statement = Statement { phase: Phase::PrePrepare, view: self.state.view, seq, digest };
         let order = Order { said: self.out.sign(statement), request: Some(request) };
-        self.save(Delta::Accepted(order));
+        self.save_vote(Delta::Accepted(order));
         self.store_pre_prepare(self.state.me, &order);
         self.broadcast(&Message::PrePrepare(order));
         self.advance(seq);
@@ -169,7 +170,7 @@ impl Step<'_> {
         let Some(request) = order.request else {
             return self.report_containment("signature", sender);
         };
-        if !Pbft::is_signed_by_client(&request) {
+        if !is_genuine(&request) {
             return self.report_containment("client signature", sender);
         }
         if !self.pbft.is_order(order) {
@@ -224,7 +225,7 @@ impl Step<'_> {
         };
         let has_voted_already = has_voted(Phase::Prepare) || has_voted(Phase::Commit);
         if !self.is_primary() && !has_voted_already {
-            self.save(Delta::Accepted(order));
+            self.save_vote(Delta::Accepted(order));
             let digest = order.statement().digest;
             self.cast_vote(Statement { phase: Phase::Prepare, view, seq, digest });
         }
@@ -324,8 +325,8 @@ impl Step<'_> {
 
         self.slot(seq).prepared = Some(certificate.clone());
         let entry = to_log_entry(view, order.request.as_ref());
-        self.out.note(ProtocolEvent::Prepared { slot: seq, entry });
-        let write_id = self.out.save(Delta::Prepared(certificate));
+        self.state.own_vote.report(ProtocolEvent::Prepared { slot: seq, entry }, self.out);
+        let write_id = self.save_vote(Delta::Prepared(certificate));
         // A crash can still undo this commit. With f = 0, the other commits of a quorum are too few
         // to carry the request into the next view, so the replica waits for its disk.
         if self.pbft.faults() == 0 {
@@ -337,6 +338,7 @@ impl Step<'_> {
     /// Handles a completed disk write by resuming the slots that were waiting for it. Slots wait
     /// only if f = 0 (see `commit_if_prepared`).
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
+        self.state.own_vote.on_saved(write_id, self.out);
         if self.pbft.faults() > 0 {
             return;
         }
@@ -360,7 +362,8 @@ impl Step<'_> {
         {
             self.state.executed += 1;
             let entry = to_log_entry(decision.view, decision.request.as_ref());
-            self.out.note(ProtocolEvent::Decided { slot: decision.seq, entry });
+            let decided = ProtocolEvent::Decided { slot: decision.seq, entry };
+            self.state.own_vote.report(decided, self.out);
             if let Some(request) = decision.request {
                 self.apply(&request);
             }

@@ -18,6 +18,7 @@ use imbl::OrdMap;
 use super::certificates::{Decision, NewView, Prepared, Proof, ViewChange};
 use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement};
 use crate::protocols::common::kv_store::Store;
+use crate::protocols::common::own_vote::OwnVote;
 use crate::sim::{Address, Signed, WriteId};
 
 /// A snapshot of the store, available for state transfer.
@@ -256,6 +257,7 @@ pub enum Watch {
 pub struct State {
     /// This replica's ID.
     pub me: u16,
+    pub(super) own_vote: OwnVote,
 
     // In-memory copy of the state that is on disk or being written to it.
     /// Current view.
@@ -323,6 +325,7 @@ impl State {
         let checkpoint = Checkpoint { mark: genesis.mark, store: Store::default() };
         State {
             me,
+            own_vote: OwnVote::default(),
             view: 0,
             active: true,
             new_view: None,

@@ -18,7 +18,6 @@ pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Member, Role::Participant],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,
-    uses_disk: false,
     has_invertible_messages: false,
     timers: &[("heartbeat", TimerPurpose::Heartbeat)],
     contents,

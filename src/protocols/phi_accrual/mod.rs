@@ -82,9 +82,9 @@ mod suspicion_level;
 #[cfg(test)]
 mod tests;
 
-use imbl::OrdMap;
 pub use interval_window::{INTERVAL_MAX, Window};
 pub use kv_service::KEYS_MAX;
+pub use kv_service::{Delta, Stable};
 use local_pause::{LOCAL_PAUSE_MAX, LocalPause};
 use serde::{Deserialize, Serialize};
 pub use suspicion_level::{Detector, Judge, Level};
@@ -181,6 +181,8 @@ pub static ENTRY: Entry = Entry {
         "strong completeness",
         "eventual accuracy",
         "service completeness",
+        "integrity",
+        "durable",
         "available",
         "on time",
     ],
@@ -335,7 +337,7 @@ pub struct State {
     peers: Vec<Option<Peer>>,
     local_pause: LocalPause,
     // The data of the key-value service that runs on this node alongside the failure detector.
-    store: OrdMap<u64, u64>,
+    store: Stable,
 }
 
 impl State {
@@ -369,10 +371,12 @@ impl Protocol for PhiAccrual {
     type Msg = Heartbeat;
     type Timer = Timer;
     type State = State;
-    type Stable = ();
-    type Delta = ();
+    type Stable = Stable;
+    type Delta = Delta;
 
-    fn boot(&self, me: Address, _: Option<&()>, out: &mut Outbox<PhiAccrual>) -> State {
+    const LISTS_VALUES: bool = true;
+
+    fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<PhiAccrual>) -> State {
         let my_number = me.node().expect("only members of the cluster run the protocol");
         out.note(ProtocolEvent::Role { role: self.spec.role_of(me), epoch: 0 });
         // Send the first heartbeat at a random point in the first interval, so that nodes do not
@@ -385,7 +389,7 @@ impl Protocol for PhiAccrual {
             last_sent: Heartbeat { number: 0, life: out.monotonic().0 },
             peers,
             local_pause: LocalPause::new(out.monotonic()),
-            store: OrdMap::new(),
+            store: disk.cloned().unwrap_or_default(),
         }
     }
 
@@ -398,14 +402,24 @@ impl Protocol for PhiAccrual {
             Event::Timeout(Timer::Look) => self.poll_peers(state, out),
             Event::Timeout(Timer::Silence(node)) => self.on_silence_timeout(state, node, out),
             Event::Request { call, op } => {
-                let outcome = PhiAccrual::serve(state, op);
+                let outcome = PhiAccrual::serve(state, op, out);
                 out.answer(call, outcome);
             }
             Event::Deliver { .. } | Event::Saved(_) => {}
         }
     }
 
-    fn persist((): &mut (), (): &()) {}
+    fn persist(stable: &mut Stable, delta: &Delta) {
+        stable.insert(delta.key, delta.value);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        Self::values_on_disk(&state.store, key)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.get(&key).copied().into_iter()
+    }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
         let spec = &self.spec;
@@ -469,7 +483,7 @@ impl Protocol for PhiAccrual {
     }
 
     /// Flips one of the low 32 bits of a heartbeat's sequence number, or of an interval in one
-    /// peer's window. `bit` also selects the peer. Nothing is stored on disk.
+    /// peer's window. `bit` also selects the peer.
     fn flip(what: Flip<'_, PhiAccrual>, bit: u64) -> bool {
         match what {
             Flip::Msg(beat) => {
@@ -482,7 +496,7 @@ impl Protocol for PhiAccrual {
                 let Some(peer) = state.peers.iter_mut().flatten().nth(index) else { return false };
                 peer.window.flip_bit(bit)
             }
-            Flip::Stable(()) => false,
+            Flip::Stable(_) => false,
         }
     }
 }

@@ -412,6 +412,8 @@ impl Protocol for PrimaryBackup {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let is_restart = disk.is_some();
@@ -463,6 +465,14 @@ impl Protocol for PrimaryBackup {
                 stable.store = store.clone();
             }
         }
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        state.store.read(key).into_iter()
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.store.read(key).into_iter()
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

@@ -171,6 +171,10 @@ impl Step<'_> {
         // Ack even if the value was not stored. That normally means that the replica already has
         // this version or a newer one.
         self.out.send(sender, Message::Kept { call, version: versioned.version });
+        // If a key is written often, this may be the only sign that the writer's updates arrive.
+        if previous.is_some_and(|previous| previous.version > versioned.version) {
+            self.out.note(ProtocolEvent::Superseded(versioned.held(key)));
+        }
     }
 
     /// Reports a write that this replica is about to store a second time, with a newer version.

@@ -328,6 +328,8 @@ impl Protocol for QuorumStore {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<QuorumStore>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         if let Some(disk) = disk {
@@ -365,6 +367,14 @@ impl Protocol for QuorumStore {
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         stable.keep(delta.key, delta.versioned);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        Self::values_on_disk(&state.store, key)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.get(key).map(|stored| stored.value).into_iter()
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

@@ -126,6 +126,12 @@ impl Log {
         self.entries.get(index.checked_sub(1)? as usize).copied()
     }
 
+    /// Lists the values that the entries after index `after` write to `key`, newest first.
+    pub(super) fn values_of(&self, key: u64, after: u64) -> impl Iterator<Item = u64> {
+        let indexes = (after + 1..=self.last_index()).rev();
+        indexes.filter_map(move |index| self.get(index)?.command?.op.value_for(key))
+    }
+
     /// Returns the term of the entry at `index`. Index 0 has term 0 in every log.
     pub fn term_at(&self, index: u64) -> Option<u64> {
         if index == 0 { Some(0) } else { self.get(index).map(|entry| entry.term) }

@@ -399,6 +399,8 @@ impl Protocol for Raft {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Raft>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         if let Some(disk) = disk {
@@ -429,6 +431,14 @@ impl Protocol for Raft {
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         delta.persist(stable);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        state.store.read(key).into_iter().chain(state.log.values_of(key, state.commit))
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.log.values_of(key, 0)
     }
 
     /// Returns whether a node may send a message before its earlier disk writes are durable.

@@ -308,7 +308,8 @@ impl Step<'_> {
         block.execute(&mut self.state.store, |call, applied| {
             self.state.slots += 1;
             let entry = block.slot(call);
-            self.out.note(ProtocolEvent::Decided { slot: self.state.slots, entry });
+            let decided = ProtocolEvent::Decided { slot: self.state.slots, entry };
+            self.state.own_vote.report(decided, self.out);
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
                 self.out.answer(call, outcome);
             }

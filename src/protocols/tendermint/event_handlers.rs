@@ -42,7 +42,7 @@ impl Step<'_> {
             }
             Event::Timeout(timer) => self.on_timeout(timer),
             Event::Request { call, .. } => self.on_request(call),
-            Event::Saved(_) => return,
+            Event::Saved(write_id) => return self.state.own_vote.on_saved(write_id, self.out),
         }
         self.advance();
     }

@@ -109,7 +109,7 @@ pub use crate::compat::types::protocols_tendermint::*;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
-    Outbox, Protocol, ProtocolEvent, Report, Span, Terminology, TimerKind,
+    Outbox, Protocol, ProtocolEvent, Report, Span, Terminology, TimerKind, WriteId,
 };
 
 /// Settings of a Tendermint cluster.
@@ -232,6 +232,8 @@ impl Protocol for Tendermint {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Tendermint>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = State::new(me);
@@ -254,12 +256,27 @@ impl Protocol for Tendermint {
         state
     }
 
+    fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
+        crashed.own_vote.report_kept(up_to, out);
+    }
+
     fn step(&self, state: &mut State, event: Event<Tendermint>, out: &mut Outbox<Tendermint>) {
         Step { config: self, state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         delta.persist(stable);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        let locked = state.promise.locked.iter().flat_map(move |(_, block)| block.values_of(key));
+        state.store.read(key).into_iter().chain(locked)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        let voted = stable.promise.locked.iter().chain(&stable.promise.valid);
+        let decided = stable.chain.iter().rev().map(|commit| &commit.block);
+        voted.map(|(_, block)| block).chain(decided).flat_map(move |block| block.values_of(key))
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

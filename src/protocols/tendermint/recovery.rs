@@ -34,7 +34,7 @@ impl Step<'_> {
             let votes = promise.justifying_votes().iter().chain(precommits).copied().collect();
             promise.set_justifying_votes(votes);
         }
-        self.out.save(Delta::Promise(promise));
+        self.state.own_vote.cast(self.out.save(Delta::Promise(promise)));
     }
 
     /// Returns whether the validator has lost decided blocks to disk corruption, and has not yet

@@ -16,6 +16,7 @@ use super::message::{Commit, Message, Vote};
 use super::received_votes::{Choice, Round, Rounds};
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
+use crate::protocols::common::own_vote::OwnVote;
 use crate::sim::{Address, Signed, Slot};
 
 /// The step that a validator has reached within a round.
@@ -133,6 +134,7 @@ pub struct DecidedBlock {
 pub struct State {
     /// This validator's node number.
     pub me: u16,
+    pub(super) own_vote: OwnVote,
 
     // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
@@ -189,6 +191,7 @@ impl State {
     pub fn new(me: u16) -> State {
         State {
             me,
+            own_vote: OwnVote::default(),
             chain: Vector::new(),
             slots: 0,
             store: Store::default(),

@@ -467,6 +467,8 @@ impl Protocol for ThreePhaseCommit {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let Stable { records, begun, told } = disk.cloned().unwrap_or_default();
@@ -529,6 +531,14 @@ impl Protocol for ThreePhaseCommit {
                 reported_outcomes.remember(request_id(transaction), commit);
             }
         }
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        state.records.values_of(key)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.records.values_of(key)
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

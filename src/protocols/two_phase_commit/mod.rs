@@ -178,6 +178,7 @@ pub static ENTRY: Entry = Entry {
         "AC5 termination",
         "non-blocking",
         "linearizable",
+        "durable",
         "available",
         "on time",
         "progress",
@@ -426,6 +427,8 @@ impl Protocol for TwoPhaseCommit {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let Stable { records, committed, told } = disk.cloned().unwrap_or_default();
@@ -489,6 +492,14 @@ impl Protocol for TwoPhaseCommit {
                 stable.committed.remove(&transaction);
             }
         }
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        state.records.values_of(key)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.records.values_of(key)
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {

@@ -53,6 +53,14 @@ pub const DELETED: u64 = 0;
 const REQUEST_TYPE_BITS: u32 = 8;
 
 impl Op {
+    /// Returns the value that this operation writes to `key`, if it does.
+    pub(crate) fn value_for(self, key: u64) -> Option<u64> {
+        match self {
+            Op::Write { key: written, value } if written == key => Some(value),
+            _ => None,
+        }
+    }
+
     /// Returns the key that the operation touches.
     pub const fn key(self) -> u64 {
         match self {

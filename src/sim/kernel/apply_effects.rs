@@ -57,6 +57,7 @@ impl Kernel {
                     self.program.release_timer_key(timer);
                 }
                 HostEffect::Note(ref note) => self.record_protocol_event(me, note, cause, sink),
+                HostEffect::Placeholder => {}
                 HostEffect::Trace(event) => self.trace_call(me, event, cause, sink),
             }
         }
@@ -114,6 +115,9 @@ impl Kernel {
             causes
         };
         let id = self.emit(sink, Some(me), because, EventKind::Noted(note.clone()));
+        if self.writes.last_fault.is_some() {
+            self.watch_replacement(note, id, sink);
+        }
 
         if self.is_service_graph {
             self.track_degradation(me, note, id);
@@ -251,6 +255,7 @@ impl Kernel {
                         names.observe_client(&note);
                     }
                     self.emit(sink, Some(me), because, EventKind::Client(note));
+                    self.watch_write(&note, sink);
                     self.update_digest(child.0);
                     if self.is_service_graph {
                         self.hash_outcome(&note, child);

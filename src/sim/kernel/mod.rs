@@ -13,6 +13,7 @@ pub(crate) mod director;
 pub(crate) mod draws;
 pub(crate) mod faults;
 pub(crate) mod host;
+mod missing_values;
 pub(crate) mod node_states;
 pub(crate) mod probes;
 pub(crate) mod schedule;
@@ -29,6 +30,7 @@ use faults::corruption::Safeguards;
 use faults::misconfiguration::ChangedNode;
 use host::type_erased_client::ClientHost;
 use host::{HostEffect, HostEvent, Program, StepContext};
+use missing_values::WatchedWrites;
 use schedule::event_queue::Queue;
 use schedule::pending_event::PendingEvent;
 
@@ -159,6 +161,7 @@ pub(super) struct Kernel {
     /// Collects display names for values, and notes when each fault first acts. It never affects
     /// the run, and is `None` unless the world belongs to a session.
     pub names: Option<Box<crate::sim::names::Register>>,
+    writes: WatchedWrites,
 }
 
 impl Kernel {
@@ -197,6 +200,7 @@ impl Kernel {
             rules: &[],
             naming: super::script::Naming::KINDS_ONLY,
             names: None,
+            writes: WatchedWrites::default(),
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
         for node in kernel.node_addresses() {
@@ -354,6 +358,30 @@ impl Kernel {
         self.apply_client_effects(me, handled.record, handled.identity, sink);
     }
 
+    /// Processes the next event. Returns `false` if there is none.
+    #[inline]
+    fn process_next(&mut self, sink: &mut TraceSink) -> bool {
+        if self.director.is_some() {
+            #[expect(
+                clippy::redundant_closure_for_method_calls,
+                reason = "its lifetime is generic"
+            )]
+            return self.direct(sink, |run| run.advance());
+        }
+        let Some((at, pending)) = self.queue.pop() else { return false };
+        invariant!(at >= self.now, "virtual time never runs backwards");
+        let time_before = self.now;
+        let events_before = self.event_count;
+        self.now = at;
+        self.process_pending(pending, sink);
+        if self.event_count == events_before {
+            // The popped event had no effect (for example, it was a canceled timer), so it must not
+            // advance virtual time. Restore the previous time.
+            self.now = time_before;
+        }
+        true
+    }
+
     /// Mixes `bits` into the running hash of the run, which is used to check determinism.
     pub(super) fn update_digest(&mut self, bits: u64) {
         self.digest = mix(self.digest ^ bits);
@@ -386,25 +414,11 @@ impl Sim for Kernel {
     }
 
     fn advance(&mut self, sink: &mut TraceSink) -> bool {
-        if self.director.is_some() {
-            #[expect(
-                clippy::redundant_closure_for_method_calls,
-                reason = "its lifetime is generic"
-            )]
-            return self.direct(sink, |run| run.advance());
+        let has_advanced = self.process_next(sink);
+        if self.event_count >= self.writes.next_search {
+            self.search_if_due(sink);
         }
-        let Some((at, pending)) = self.queue.pop() else { return false };
-        invariant!(at >= self.now, "virtual time never runs backwards");
-        let time_before = self.now;
-        let events_before = self.event_count;
-        self.now = at;
-        self.process_pending(pending, sink);
-        if self.event_count == events_before {
-            // The popped event had no effect (for example, it was a canceled timer), so it must not
-            // advance virtual time. Restore the previous time.
-            self.now = time_before;
-        }
-        true
+        has_advanced
     }
 
     fn apply(&mut self, at: Instant, input: &Input, sink: &mut TraceSink) {
@@ -413,7 +427,8 @@ impl Sim for Kernel {
         self.update_digest(at.0);
         // A script line arrives encoded as an input, and goes to the director.
         if let Some(line) = ScriptLine::from_input(input) {
-            return self.direct(sink, |run| run.receive(line));
+            self.direct(sink, |run| run.receive(line));
+            return self.search_if_due(sink);
         }
         match input {
             Input::Inject(fault, plan) => self.inject(*fault, plan, sink),
@@ -425,6 +440,7 @@ impl Sim for Kernel {
             // faults, and take over the events that the input has scheduled.
             self.direct(sink, |_| ());
         }
+        self.search_if_due(sink);
     }
 
     fn events(&self) -> u64 {

@@ -97,6 +97,11 @@ impl<P: Protocol> Disk<P> {
         self.stable.as_ref()
     }
 
+    /// Returns the durable state as it will be once any corruption has been repaired.
+    pub(crate) fn intact(&self) -> Option<&P::Stable> {
+        self.mirror.as_ref().or(self.stable.as_ref())
+    }
+
     /// Returns the sequence number of the latest acknowledged write.
     pub fn synced(&self) -> WriteId {
         self.synced

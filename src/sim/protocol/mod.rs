@@ -66,6 +66,11 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     /// services.
     const SERVICES: bool = false;
 
+    /// Whether the protocol implements `values_in_memory` and `values_on_disk`. The simulator then
+    /// reports acknowledged values that no node has any more.
+    #[doc(hidden)]
+    const LISTS_VALUES: bool = false;
+
     /// Starts a node. `disk` is its durable state, or `None` if the disk is empty.
     fn boot(&self, me: Address, disk: Option<&Self::Stable>, out: &mut Outbox<Self>)
     -> Self::State;
@@ -87,6 +92,18 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     /// report it here, because the write survived but its acknowledgement will never come.
     #[doc(hidden)]
     fn report_kept_writes(&self, _crashed: &Self::State, _up_to: WriteId, _out: &mut Outbox<Self>) {
+    }
+
+    /// Lists the values of `key` that a node has applied, or may yet apply.
+    #[doc(hidden)]
+    fn values_in_memory(_state: &Self::State, _key: u64) -> impl Iterator<Item = u64> {
+        std::iter::empty()
+    }
+
+    /// Lists the values of `key` that a node could recover from its disk, preferably newest first.
+    #[doc(hidden)]
+    fn values_on_disk(_stable: &Self::Stable, _key: u64) -> impl Iterator<Item = u64> {
+        std::iter::empty()
     }
 
     /// Returns the first internal invariant that a node's state violates. Tests call this after

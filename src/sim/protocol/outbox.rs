@@ -265,6 +265,12 @@ impl<P: Protocol> Outbox<P> {
         self.effects.push(HostEffect::Note(event));
     }
 
+    /// Takes the place of an event that is reported later. An effect's random values depend on its
+    /// position, so without this, a slow disk would change the latency of unrelated messages.
+    pub(crate) fn skip_note(&mut self) {
+        self.effects.push(HostEffect::Placeholder);
+    }
+
     /// Records a step of a call between services in the trace, such as a failed attempt. Unlike
     /// `note`, this changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
@@ -349,7 +355,7 @@ impl<P: Protocol> Outbox<P> {
                 }
                 HostEffect::Disarm(timer) => Effect::Disarm(self.timer_slab.remove(timer.0)),
                 HostEffect::Note(note) => Effect::Note(note),
-                HostEffect::Trace(_) => continue,
+                HostEffect::Placeholder | HostEffect::Trace(_) => continue,
             };
             self.drained.push(converted);
         }

@@ -194,6 +194,8 @@ pub enum ProtocolEvent {
     },
     /// The node replaced its stored value of a key with this version.
     Holds(StoredVersion),
+    /// Gossip: the node received this version, but already has a newer one.
+    Superseded(StoredVersion),
     /// The node reports the versioned values that it holds, either after restoring them from disk
     /// or when it takes over in a failover.
     Found(Arc<[StoredVersion]>),

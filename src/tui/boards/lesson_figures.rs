@@ -4,12 +4,13 @@
 //! The *tolerance table* has a row per protocol and a column per failure class. Each cell is the
 //! measured verdict, such as "tolerated" or "unsafe". A lesson can hide cells behind a `?`.
 
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::scrolling_table::{Grid, GridCell};
 use super::tolerance_cells;
-use crate::experiments::tolerance::{Strength, Verdict, classes};
+use crate::experiments::tolerance::{Strength, Verdict, classes, row};
 use crate::faults::Class;
 use crate::lessons::format::side_runs::ToleranceCell;
 use crate::tui::widgets::canvas::Canvas;
@@ -66,8 +67,9 @@ pub(in crate::tui) fn draw_tolerance(
     grid.draw(theme, grid_area, buf);
 
     let verdicts = [Verdict::Degraded, Verdict::Blocks, Verdict::Unsafe];
-    let legend =
-        verdicts.map(|verdict| format!("{}: {}", verdict.word(), verdict.meaning())).join(" · ");
+    let meanings = verdicts.map(|verdict| format!("{}: {}", verdict.word(), verdict.meaning()));
+    let cells = PROTOCOLS.iter().flat_map(|protocol| row(protocol, Strength::OneFault));
+    let legend = meanings.into_iter().chain(tolerance_cells::rare_legend(cells)).join(" · ");
     // The grid reserves its last row for a scroll hint. Start the legend in that row.
     let (_, below) = split_top(area, grid.height() - 1);
     Canvas { buf, theme, area }.paragraph(below, StyleRole::Muted, &legend);

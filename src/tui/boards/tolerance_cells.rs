@@ -7,7 +7,9 @@ use itertools::Itertools;
 
 use super::BoardRequest;
 use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid, GridCell, GridRow};
-use crate::experiments::tolerance::{Cell, Strength, Verdict, classes, protocols, row, stored};
+use crate::experiments::tolerance::{
+    Cell, RARE_MARK, Strength, Verdict, classes, protocols, rare_meaning, row, stored,
+};
 use crate::faults::Class;
 use crate::lab::Session;
 use crate::lab::parse::name_lookup;
@@ -72,13 +74,24 @@ impl Spelling {
         }
     }
 
+    fn label(self, protocol: &str) -> String {
+        let name = display_name(protocol);
+        match self {
+            Spelling::Full => first_fit([name, protocol], LABEL_MAX),
+            // Leave room for the mark of a rare verdict.
+            Spelling::Short => {
+                first_fit([name, &name.replace("three-", "3-"), protocol], LABEL_MAX - 1)
+            }
+        }
+    }
+
     fn grid(self, protocols: &[&'static str], strength: Strength) -> Grid {
         let mut rows = Vec::new();
         for protocol in protocols {
-            let label = first_fit([display_name(protocol), protocol], LABEL_MAX);
+            let label = self.label(protocol);
             let cells = row(protocol, strength).map(|cell| GridCell {
                 style: style(cell.verdict),
-                text: self.verdict(cell.verdict).to_owned(),
+                text: cell.marked(self.verdict(cell.verdict)),
             });
             rows.push(GridRow { label, cells: cells.collect() });
         }
@@ -118,7 +131,13 @@ fn used_verdicts(strength: Strength) -> impl Iterator<Item = Verdict> {
 pub(super) fn legend(strength: Strength) -> String {
     used_verdicts(strength)
         .map(|verdict| format!("{}: {}", verdict.word(), verdict.meaning()))
+        .chain(rare_legend(stored().iter().filter(|cell| cell.strength == strength)))
         .join(" · ")
+}
+
+/// Explains the mark of a rare verdict, if one of `cells` has it.
+pub(super) fn rare_legend<'a>(mut cells: impl Iterator<Item = &'a Cell>) -> Option<String> {
+    cells.any(Cell::is_rare).then(|| format!("{RARE_MARK}: {}", rare_meaning()))
 }
 
 /// Returns a title such as `Raft against crash-stop`.

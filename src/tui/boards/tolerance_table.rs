@@ -98,7 +98,7 @@ impl Table {
 
         let Some(cell) = self.selected_cell() else { return };
         let mut prose = Prose::new(theme, area.width);
-        let heading = format!("{}: {}", tolerance_cells::title(cell), cell.verdict.word());
+        let heading = format!("{}: {}", tolerance_cells::title(cell), cell.verdict_phrase());
         // Each number is a rank. If space is short, the highest ranks are left out.
         prose.add_paragraph(0, StyleRole::Title, &heading);
         tolerance_cells::describe(cell, &mut prose);

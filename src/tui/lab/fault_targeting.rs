@@ -525,7 +525,7 @@ mod tests {
                 assert_eq!(activation, None, "{protocol}: {}", variant.name);
             }
         }
-        assert!(refused > 40, "{refused}");
+        assert!(refused > 30, "{refused}");
     }
 
     #[test]

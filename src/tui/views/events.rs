@@ -265,6 +265,7 @@ fn is_notable(record: &Record) -> bool {
         EventKind::Sent { .. }
         | EventKind::Saved { .. }
         | EventKind::Synced { .. }
+        | EventKind::Missing(_)
         | EventKind::Call(_) => false,
         // Of the delivered and dropped (`Withheld`) messages, list only control messages. Requests,
         // replies and probes are counted.
@@ -303,6 +304,7 @@ fn is_notable_protocol_event(event: &ProtocolEvent) -> bool {
         | ProtocolEvent::Prepared { .. }
         | ProtocolEvent::Decided { .. }
         | ProtocolEvent::Holds(_)
+        | ProtocolEvent::Superseded(_)
         | ProtocolEvent::Stored { .. }
         | ProtocolEvent::Contained { .. } => false,
         _ => true,

@@ -132,15 +132,15 @@ fn silence_is_marked_against_the_exercise_of_either_release() {
 
 #[test]
 #[ignore = "slow"]
-fn the_former_exercise_accepts_a_run_that_stops_while_a_request_is_overdue() {
+fn the_former_exercise_is_graded_as_strictly_as_its_file() {
     let (scratch, former) = (Scratch::new(), crate::common::former_talk_file("silence"));
     let run = |millis| play("steady", 1, &[keys('5', '5')], millis).to_token();
     let lines = [2_600, 2_800, 3_000, 3_200].map(|it| format!("Ada {}\n", run(it)));
     scratch.write("list", lines.concat());
     let strict = rows(&scratch.run(&["grade", "list", "--csv", "--talk", &former]));
     let released = rows(&scratch.run(&["grade", "list", "--csv", "--talk", "silence"]));
-    let overdue =
-        strict.iter().zip(&released).filter(|it| it.0[4].starts_with("The run cannot be judged"));
-    let results: Vec<&str> = overdue.map(|it| &it.1[1]).collect();
-    assert!(!results.is_empty() && results.iter().all(|it| *it == "yes"), "{strict:?}");
+    let marks =
+        |rows: &[csv::StringRecord]| rows.iter().map(|it| it[1].to_owned()).collect::<Vec<_>>();
+    assert_eq!(marks(&released), marks(&strict));
+    assert_eq!(marks(&strict)[0], "no", "{strict:?}");
 }

@@ -250,3 +250,22 @@ fn the_stored_tables_are_current() {
         );
     }
 }
+
+#[test]
+fn a_cell_that_rests_on_rare_runs_is_marked() {
+    let scratch = crate::scratch::Scratch::new();
+    let listing = scratch.run(&["tolerance", "--json"]).out;
+    let listing: Value = serde_json::from_str(&listing).expect("it is JSON");
+    let mut rare = 0;
+    for cell in listing["cells"].as_array().expect("it has cells") {
+        let runs = cell["runs"].as_object().expect("it has runs");
+        let total: u64 = runs.values().filter_map(Value::as_u64).sum();
+        let own = runs.get(cell["verdict"].as_str().expect("a word")).and_then(Value::as_u64);
+        let is_rare = own.is_some_and(|own| own * 20 < total);
+        assert_eq!(cell["rare"], is_rare, "{cell}");
+        rare += usize::from(is_rare);
+    }
+    let table = scratch.run(&["tolerance"]).out;
+    let marked = table.split_whitespace().filter(|word| word.len() > 1 && word.ends_with('*'));
+    assert!(rare > 0 && marked.count() == rare, "{table}");
+}

@@ -82,7 +82,8 @@ fn every_released_scenario_version_is_found() {
     let named = concat!(
         include_str!("../../stored/named.txt"),
         include_str!("../../stored/named-homework.txt"),
-        include_str!("../../stored/named-0.5.0.txt")
+        include_str!("../../stored/named-0.5.0.txt"),
+        include_str!("../../stored/named-0.9.0.txt")
     );
     let mut lost = Vec::new();
     for line in named.lines() {
@@ -109,18 +110,14 @@ fn every_released_scenario_version_is_found() {
 }
 
 #[test]
-fn tokens_of_former_scenarios_open_with_their_digests() {
+fn tokens_of_former_scenarios_open_with_those_scenarios() {
     let tokens = concat!(
         include_str!("../../stored/former-scenario-tokens.txt"),
         include_str!("../../stored/former-scenario-tokens-0.4.0.txt")
     );
     for line in tokens.lines() {
-        let [name, digest, token] = line.split(' ').collect::<Vec<_>>()[..] else {
-            panic!("expected a name, a digest and a token: {line}")
-        };
-        let session = Replay::from_token(token).and_then(|replay| replay.open());
-        let session = session.unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(Digest(session.digest()).to_string(), digest, "{name}");
+        let (name, digest, replay) = super::stored::parse_token_line(line);
+        let session = super::stored::reopen(name, digest, &replay);
         let current = read_scenario(name, builtin::find(name).expect("it is built in"));
         assert_ne!(*session.scenario(), current.expect("it is valid"), "{name}");
     }

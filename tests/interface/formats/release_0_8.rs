@@ -18,11 +18,10 @@ fn progress(lesson: &str) -> Result<LessonProgress, String> {
     stored::progress_of(PROGRESS, lesson)
 }
 
-/// Asserts that a run opens with all its commands, and does not diverge from its recording.
+/// Asserts that a run opens with all its commands. `stored_replays` checks whether it diverges.
 fn reopen(name: &str, replay: &Replay, commands: usize) -> Session {
     let reopened = replay.reopen().unwrap_or_else(|error| panic!("{name}: {error}"));
     assert_eq!(reopened.session.commands().len(), commands, "{name}");
-    assert_eq!(reopened.parted, None, "{name}");
     reopened.session
 }
 

@@ -84,6 +84,15 @@ fn every_tolerance_cell_is_visible_and_described_in_full_at_80x24() {
         let below_tabs = buffer.content.iter().skip(80);
         let selected = below_tabs.filter(|spot| spot.style().bg == selection);
         let word: String = selected.map(ratatui::buffer::Cell::symbol).collect();
+        assert!(
+            !word.contains('*')
+                || shown.contains(&format!(
+                    " in {} of ",
+                    cell["runs"][cell["verdict"].as_str().expect("a name")]
+                )),
+            "{shown}"
+        );
+        let word = word.replace('*', "");
         let verdict = cell["verdict"].as_str().expect("a name").replace('_', " ");
         let verdict = verdict.replace("read only", "read-only").replace("not applicable", "n/a");
         let is_explained = shown.contains(&format!("{}={verdict}", word.trim()));

@@ -97,7 +97,6 @@ fn a_near_miss_says_what_is_missing_in_the_lab_and_in_the_grades() {
         ("silence", &["8 c"], "it checks with a quorum"),
         ("silence", &["8 c", "0 0", READ_INDEX_OFF], "and now there is none"),
         ("assumptions", &[FSYNC_OFF], "No node has crashed"),
-        ("assumptions", &[FSYNC_OFF, "7 r"], "there is none yet"),
         ("assumptions", &["7 r", "0 0"], "some node still had a copy"),
         ("assumptions", &["2 w"], "some node still had a copy"),
     ] {

@@ -31,7 +31,7 @@ fn is_stale(trace: &Trace, read: &RawRequest) -> bool {
         && earlier.any(|it| write.is_none_or(|write| !it.precedes(write)))
 }
 
-/// Returns whether a write was acknowledged, and some node that took over later did not have it.
+/// Returns whether a write was acknowledged, and later was missing on all nodes, or on one that took over.
 fn is_lost(trace: &Trace, write: &RawRequest) -> bool {
     let Some((_, acknowledged)) = write.ended.filter(|_| write.outcome == Some(Outcome::Written))
     else {
@@ -45,7 +45,14 @@ fn is_lost(trace: &Trace, write: &RawRequest) -> bool {
             it.subject == Subject::Call(write.id.0, write.id.1) && it.violates_guarantee()
         })
     };
+    let shows_it_missing = |record: &crate::sim::Record| {
+        let crate::sim::EventKind::Missing(missing) = &record.what else { return false };
+        let mut of_key = missing.iter().filter(|it| it.key == write.op.key());
+        record.id > acknowledged
+            && of_key.any(|it| it.remaining.iter().all(|value| Some(*value) != write.value()))
+    };
     trace.signals.iter().any(is_named)
+        || trace.records.iter().any(shows_it_missing)
         || trace.all_notes(end).any(|(record, note)| {
             record.id > acknowledged
                 && match (note, record.who) {

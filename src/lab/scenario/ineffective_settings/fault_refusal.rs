@@ -11,7 +11,7 @@ use super::service_graph;
 use crate::faults::{self, Change, Effect, FaultSpec, Target};
 use crate::lab::scenario::{Scenario, build_simulation, resolve_service_graph};
 use crate::protocols::facts::Facts;
-use crate::sim::{CorruptionSite, LieKind, NodeSnapshot, WorldSnapshot};
+use crate::sim::{LieKind, NodeSnapshot, WorldSnapshot};
 use crate::workloads::Probe;
 
 impl Scenario {
@@ -131,17 +131,6 @@ fn protocol_refusal(
 /// Returns why the protocol never gives `fault` anything to act on.
 fn missing_in_protocol(fault: &FaultSpec, facts: &Facts) -> Option<&'static str> {
     match fault {
-        FaultSpec::ForgetfulDisk { .. }
-        | FaultSpec::SlowDisk { .. }
-        | FaultSpec::FrozenDisk { .. }
-        | FaultSpec::FullDisk { .. }
-        | FaultSpec::EarlyAnswer { .. }
-        | FaultSpec::FlipBit { place: CorruptionSite::Disk, .. }
-        | FaultSpec::Config { change: Change::NoSync, .. }
-            if !facts.uses_disk =>
-        {
-            Some("This fault affects only disk writes, and this protocol writes nothing to disk.")
-        }
         FaultSpec::ClockStep { .. } if !facts.reads_clock => {
             Some("This protocol never reads the time of day, and a clock jump moves no timer.")
         }

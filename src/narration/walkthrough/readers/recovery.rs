@@ -85,7 +85,7 @@ fn recovery_kind(trace: &Trace<'_>, node: Address, repaired_at: Instant) -> Reco
     let mut changes = trace.session.process_changes();
     let restarts = changes.any(|change| change.node == node && change.at == repaired_at);
 
-    if restarts && trace.session.facts().uses_disk && is_disk_wiped(trace, node) {
+    if restarts && is_disk_wiped(trace, node) {
         RecoveryKind::EmptyDisk
     } else if restarts {
         RecoveryKind::Restart

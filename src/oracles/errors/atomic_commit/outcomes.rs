@@ -30,7 +30,7 @@ pub(crate) static AC1_PROPERTY: Property = Property {
     violation: "atomicity violation",
     is_safety: true,
     class: None,
-    headline: Headline::safety(40, "NOT ATOMIC", "Only part of the transaction took effect."),
+    headline: Headline::safety(4, "NOT ATOMIC", "Only part of the transaction took effect."),
 };
 
 /// Describes the oracle for AC2: a node never reverses its decision on a transaction.

@@ -148,6 +148,7 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
         "agreement",
         "validity",
         "linearizable",
+        "durable",
         "available",
         "on time",
         "progress",
@@ -237,6 +238,8 @@ impl Protocol for MultiPaxos {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<MultiPaxos>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let state = State::new(me, disk.cloned().unwrap_or_default());
@@ -251,6 +254,16 @@ impl Protocol for MultiPaxos {
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         delta.persist(stable);
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        let unapplied = state.log.range(state.decided + 1..);
+        let values = unapplied.filter_map(move |(_, entry)| entry.command?.op.value_for(key));
+        state.store.read(key).into_iter().chain(values)
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.log.values().rev().filter_map(move |entry| entry.command?.op.value_for(key))
     }
 
     /// Returns whether a node may send messages before its preceding disk writes are durable.

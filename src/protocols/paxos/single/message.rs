@@ -35,6 +35,11 @@ impl Proposal {
         Slot::of(self.ballot.0, call, Op::Write { key, value })
     }
 
+    /// Returns the proposed value, if it is for `key`.
+    pub(super) fn value_for(self, key: u64) -> Option<u64> {
+        (self.value.key == key).then_some(self.value.value)
+    }
+
     const fn summary_fields(&self) -> [u64; 4] {
         [self.ballot.0, self.value.value, 0, 0]
     }

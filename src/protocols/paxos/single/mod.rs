@@ -104,7 +104,15 @@ pub static ENTRY: Entry = Entry {
         "a value that was never proposed",
         "as acceptor, that it accepted nothing; it also promises ballots that it should reject",
     ],
-    judged: &["agreement", "validity", "linearizable", "available", "on time", "progress"],
+    judged: &[
+        "agreement",
+        "validity",
+        "linearizable",
+        "durable",
+        "available",
+        "on time",
+        "progress",
+    ],
     messages: &[&PREPARE, &PROMISE, &PROMISE_BOUND, &ACCEPT, &ACCEPTED, &REFUSAL, &LEARN],
     make: || ProtocolSpec::Paxos(PaxosSpec::default()),
 };
@@ -195,6 +203,8 @@ impl Protocol for Paxos {
     type Stable = Stable;
     type Delta = Delta;
 
+    const LISTS_VALUES: bool = true;
+
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Paxos>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = State::new(me, &disk.copied().unwrap_or_default());
@@ -215,6 +225,15 @@ impl Protocol for Paxos {
 
     fn persist(stable: &mut Stable, delta: &Delta) {
         *stable = *delta;
+    }
+
+    fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
+        let proposals = state.decided.into_iter().chain(state.accepted);
+        proposals.filter_map(move |proposal| proposal.value_for(key))
+    }
+
+    fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
+        stable.accepted.and_then(|proposal| proposal.value_for(key)).into_iter()
     }
 
     /// Returns whether a node may send messages before its preceding disk writes are durable.

@@ -185,6 +185,7 @@ impl Kernel {
         let index = instance.internal_address.index();
         self.program.disarm_all(index);
         self.program.disk_mut(index).crash_in(CrashDurability::Wiped, self.now);
+        self.plan_search(instance.public_address, healed);
         // The replacement has no faults whose healing could restart or resume it. Its incarnation
         // number cancels scheduled restarts, disk completions and unfinished work.
         let mut retired = Node::new(self.disk.durability());

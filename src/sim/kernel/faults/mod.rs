@@ -130,6 +130,7 @@ impl Kernel {
         let because = || Causes::from_slice(&[CausalParent::Of(injected)]);
         let what = EventKind::primitive_applied(fault, primitive.clone());
         let applied = self.emit(sink, None, because, what);
+        self.writes.last_fault = Some(applied);
         self.activate(fault, applied, &primitive, sink);
         self.record_baseline(fault, &primitive, applied);
         self.start_duration(fault, applied, &primitive, sink);
@@ -422,7 +423,7 @@ impl Kernel {
         node.last_delayed_write = WriteId(0);
         node.sync_due = self.now;
         if lost_writes == 0 {
-            return;
+            return self.plan_search(who, crashed);
         }
 
         let mut causes = Causes::from_slice(&[CausalParent::Of(crashed)]);
@@ -431,6 +432,7 @@ impl Kernel {
         }
         let loss = self.emit(sink, Some(who), || causes, EventKind::Forgot { writes: lost_writes });
         self.nodes[who.index()].lost_writes = Some(loss);
+        self.plan_search(who, loss);
     }
 
     /// Requeues the events that arrived while a node was paused, in arrival order. If the

@@ -77,6 +77,8 @@ pub(crate) enum HostEffect {
     Disarm(TimerKey),
     /// A protocol event for the trace, such as a change of role.
     Note(ProtocolEvent),
+    /// Does nothing. It keeps the position of an event that is reported later.
+    Placeholder,
     /// An event for the trace about a call between services.
     Trace(CallEvent),
 }
@@ -151,6 +153,18 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn discard_write(&mut self);
     /// Returns whether a node sends messages before its preceding writes are durable.
     fn replies_before_fsync(&self, instance: usize) -> bool;
+
+    /// Returns whether the protocol implements the next two methods.
+    fn lists_values(&self) -> bool;
+    /// Lists the values of `key` in a node's memory.
+    fn values_in_memory(&self, instance: usize, key: u64) -> Box<dyn Iterator<Item = u64> + '_>;
+    /// Lists the values of `key` on a node's disk, or on its mirror if `has_mirror` is set.
+    fn values_on_disk(
+        &self,
+        instance: usize,
+        key: u64,
+        has_mirror: bool,
+    ) -> Box<dyn Iterator<Item = u64> + '_>;
 
     /// Returns a summary of a message.
     fn describe(&self, handle: MessageHandle) -> MessageSummary;

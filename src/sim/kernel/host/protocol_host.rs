@@ -266,6 +266,25 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         P::timer(&self.outbox.timer_slab[timer.0])
     }
 
+    fn lists_values(&self) -> bool {
+        P::LISTS_VALUES
+    }
+
+    fn values_in_memory(&self, instance: usize, key: u64) -> Box<dyn Iterator<Item = u64> + '_> {
+        Box::new(P::values_in_memory(self.state(instance), key))
+    }
+
+    fn values_on_disk(
+        &self,
+        instance: usize,
+        key: u64,
+        has_mirror: bool,
+    ) -> Box<dyn Iterator<Item = u64> + '_> {
+        let disk = &self.instances[instance].disk;
+        let stable = if has_mirror { disk.intact() } else { disk.stable() };
+        Box::new(stable.into_iter().flat_map(move |stable| P::values_on_disk(stable, key)))
+    }
+
     fn set_rule(&mut self, rule: &'static str, on: bool) {
         self.outbox.rules_off.retain(|off| *off != rule);
         if !on {

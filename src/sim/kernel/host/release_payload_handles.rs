@@ -36,7 +36,10 @@ impl Kernel {
                 self.program.release_timer_key(timer);
             }
             HostEffect::Save => self.program.discard_write(),
-            HostEffect::Answer { .. } | HostEffect::Note(_) | HostEffect::Trace(_) => {}
+            HostEffect::Answer { .. }
+            | HostEffect::Note(_)
+            | HostEffect::Placeholder
+            | HostEffect::Trace(_) => {}
         }
     }
 

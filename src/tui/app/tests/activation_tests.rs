@@ -19,6 +19,7 @@ fn events(session: &Session, since: Instant) -> Vec<Event<'_>> {
                 | EventKind::Healed(_)
                 | EventKind::Corrupted { .. }
                 | EventKind::Fired { .. }
+                | EventKind::Missing(_)
         );
         if record.at >= since && !is_own {
             events.push((record.at, record.who, &record.what));

@@ -316,7 +316,10 @@ fn a_violation_is_told_and_later_dated() {
         "{}",
         film[60]
     );
-    let at = run.summary(|it| it.when(it.assessment.state_finding().expect("a violation").at));
+    let at = run.summary(|it| {
+        let first = it.assessment.all_findings().find(|found| found.property == "agreement");
+        it.when(first.expect("a violation").at)
+    });
     assert!(film[film.len() - 1].contains(&format!("(at {at})")), "{}", film[film.len() - 1]);
 }
 

@@ -177,7 +177,7 @@ impl Taxonomy {
         let mut prose = Prose::new(theme, inner.width);
         let title = if let Some(cell) = self.selected_cell() {
             tolerance_cells::describe(cell, &mut prose);
-            format!(" {}: {} ", tolerance_cells::title(cell), cell.verdict.word())
+            format!(" {}: {} ", tolerance_cells::title(cell), cell.verdict_phrase())
         } else {
             describe_class(context, description, inject, &mut prose, inner);
             format!(" {} ", english::capitalised(&description.term().name))

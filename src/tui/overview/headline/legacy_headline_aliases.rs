@@ -24,7 +24,8 @@ pub(crate) fn satisfies(shown: &str, expected: &str) -> bool {
         "ALL KNOW" => &[&["CONVERGED"]],
         "STALE READ" => &[&["WRONG VALUE"]],
         "HALF DONE" => &[&["NOT ATOMIC"]],
-        "FORK" | "LOGS DIFFER" | "NOT ALIKE" => &[&["DIVERGED"]],
+        // Conflicting commits can lose a write, which then takes the headline.
+        "FORK" | "LOGS DIFFER" | "NOT ALIKE" | "DIVERGED" => &[&["DIVERGED", "LOST WRITE"]],
         "2 ELECTED" => &[&["SPLIT BRAIN"]],
         "OLD WRITE" => &[&["STALE WRITE"]],
         "REWRITTEN" => &[&["OVERWRITTEN"]],

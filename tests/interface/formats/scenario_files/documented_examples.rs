@@ -149,11 +149,3 @@ fn every_field_and_variant_is_documented() {
         }
     }
 }
-
-#[test]
-fn the_example_that_restores_the_former_swim_runs_is_valid() {
-    let page = include_str!("../../../../docs/stored-files.md");
-    let example = page.lines().find(|line| line.starts_with("switches: ")).expect("an example");
-    let scenario = with(&format!("{example} protocol: Swim()"));
-    assert_eq!(scenario.switches.len(), 1);
-}

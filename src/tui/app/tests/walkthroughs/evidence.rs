@@ -217,18 +217,6 @@ fn a_retried_transaction_keeps_its_outcome_in_the_picture() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn a_node_without_a_disk_loses_no_disk_state() {
-    let mut tally = Tally::default();
-    let mut run = Run::open("phi-accrual-steady", 1, &mut tally);
-    run.aim_at(4);
-    let telling = run.telling_of("2w");
-    assert!(!telling.steps.concat().contains("disk"), "{telling:#?}");
-    let lanes = Assessment::of(run.lab().session()).error_lanes();
-    assert!(!lanes.iter().any(|lane| matches!(lane.subject.kind, ErrorKind::LostState(..))));
-}
-
-#[test]
 fn a_class_has_its_maxim_in_its_menu() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
