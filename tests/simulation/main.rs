@@ -1,5 +1,6 @@
 //! Tests of the simulator, the protocols, the oracles and the cause analysis.
 
+mod bare_run;
 #[path = "../support/share.rs"]
 mod share;
 #[path = "../support/traffic.rs"]
@@ -36,7 +37,9 @@ mod faults {
 mod hostile;
 
 mod oracles {
+    mod every_checker_fires;
     mod linearizability;
+    mod no_false_alarm;
     mod verdicts;
 }
 

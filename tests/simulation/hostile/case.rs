@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use faultlab::lab::{Scenario, read_scenario};
+use faultlab::sim::Span;
 
 use super::cluster::{Cluster, Section, Service};
 use super::dice::Dice;
@@ -28,6 +29,9 @@ impl Case {
         let faults = schedule::draw(&cluster, &mut dice);
         environment::vary(&mut cluster, &mut dice);
         let mut case = Case { seed, cluster, faults };
+        if case.cluster.has_default_bound {
+            case.cluster.recovery = case.scenario().bounds.progress_within.0 / Span::millis(1).0;
+        }
         if case.cluster.triggers.contains(&"Leads") && dice.percent(30) {
             takeover::add_fault(&mut case, &mut dice);
         }
@@ -83,7 +87,9 @@ impl Case {
         // The oracles also demand progress between two faults, which no protocol promises of these
         // storms. So their bound is longer than the storm.
         let bound = self.recovered_by();
-        field(format!("bounds: (progress_within: \"{bound}ms\")"));
+        if !self.cluster.has_default_bound {
+            field(format!("bounds: (progress_within: \"{bound}ms\")"));
+        }
         field(format!("until: \"{}ms\"", self.calm() + bound + JUDGED_FOR));
         text + ")\n"
     }

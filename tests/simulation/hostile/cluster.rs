@@ -57,6 +57,8 @@ pub struct Cluster {
     /// The nodes that may suffer benign faults.
     pub victims: Vec<u64>,
     pub byzantine: Vec<u64>,
+    /// The nodes whose disks lose or corrupt data. Their internal invariants need not hold.
+    pub damaged: Vec<u64>,
     /// Whether no Byzantine node may behave correctly at first.
     pub are_byzantine_from_start: bool,
     /// The nodes that fail and never heal. The others are enough to make progress.
@@ -68,6 +70,8 @@ pub struct Cluster {
     pub lost_at: Option<u64>,
     /// Faults that only this family of protocols tolerates, or needs more often.
     pub extra_faults: Vec<Planned>,
+    /// The switches that may change at any time, without effect on the claims.
+    pub switches: Vec<&'static str>,
     /// The listed properties that the protocol does not promise with these settings and faults.
     pub unclaimed: Vec<&'static str>,
     pub service: Service,
@@ -77,6 +81,8 @@ pub struct Cluster {
     pub longest: u64,
     /// How long the cluster may take to serve again after the last fault, in milliseconds.
     pub recovery: u64,
+    /// Whether the scenario keeps its default bound for progress. That allows no storm.
+    pub has_default_bound: bool,
 }
 
 impl Cluster {
@@ -94,16 +100,19 @@ impl Cluster {
             bears_lasting_loss: true,
             victims: (1..=nodes).collect(),
             byzantine: Vec::new(),
+            damaged: Vec::new(),
             are_byzantine_from_start: false,
             lost: Vec::new(),
             lasting_kinds: vec![Kind::Pause, Kind::Partition],
             lost_at: None,
             extra_faults: Vec::new(),
+            switches: vec!["checksum", "scrub"],
             unclaimed: Vec::new(),
             service: Service::Silent,
             window: dice.pick(&[500, 2_000, 4_000, 8_000]),
             longest: dice.pick(&[300, 2_000, 2_000, 8_000]),
             recovery: 5_000,
+            has_default_bound: false,
         }
     }
 
@@ -133,6 +142,10 @@ impl Cluster {
                 self.vary(Section::Protocol, *text);
             }
         }
+    }
+
+    pub fn has_setting(&self, start: &str) -> bool {
+        self.settings.iter().any(|setting| setting.text.starts_with(start))
     }
 
     pub fn exclude(&mut self, kinds: &[Kind]) {

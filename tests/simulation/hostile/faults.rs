@@ -25,13 +25,15 @@ pub enum Kind {
     SlowDisk,
     FrozenDisk,
     FullDisk,
+    /// Several disks stall at the same step, and their nodes may then lose power together.
+    GroupDisk,
     ClockStep,
     ClockDrift,
     Burst,
 }
 
 impl Kind {
-    pub const ALL: [Kind; 21] = [
+    pub const ALL: [Kind; 22] = [
         Kind::SlowLink,
         Kind::SlowLinks,
         Kind::SlowClientLink,
@@ -50,6 +52,7 @@ impl Kind {
         Kind::SlowDisk,
         Kind::FrozenDisk,
         Kind::FullDisk,
+        Kind::GroupDisk,
         Kind::ClockStep,
         Kind::ClockDrift,
         Kind::Burst,
@@ -145,6 +148,11 @@ pub fn benign(kind: Kind, cluster: &Cluster, at_leader: bool, dice: &mut Dice) -
         }
         Kind::FrozenDisk => format!("FrozenDisk(node: {target})"),
         Kind::FullDisk => format!("FullDisk(node: {target})"),
+        Kind::GroupDisk => {
+            let nodes = group(&dice.up_to(&cluster.victims, cluster.nodes));
+            outlives = dice.magnitude(1, cluster.longest);
+            disk_stall(&nodes, outlives, dice)
+        }
         Kind::ClockStep => {
             let (sign, step) = (dice.pick(&['+', '-']), dice.magnitude(1, 3_600_000));
             format!("ClockStep(node: {target}, by: \"{sign}{step}ms\")")
@@ -156,6 +164,15 @@ pub fn benign(kind: Kind, cluster: &Cluster, at_leader: bool, dice: &mut Dice) -
         Kind::Burst => format!("Burst(calls: {})", dice.magnitude(3, 60)),
     };
     Fault { text, lasts, outlives }
+}
+
+/// Draws a fault that keeps the writes of `nodes` from their disks, for at most `delay` beyond its end.
+pub fn disk_stall(nodes: &str, delay: u64, dice: &mut Dice) -> String {
+    if dice.percent(50) {
+        format!("FrozenDisk(node: {nodes})")
+    } else {
+        format!("SlowDisk(node: {nodes}, by: \"{delay}ms\")")
+    }
 }
 
 fn either_way(one: &str, other: &str, dice: &mut Dice) -> String {

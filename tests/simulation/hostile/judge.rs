@@ -38,6 +38,8 @@ pub struct Run {
     findings: Vec<Finding>,
     requests: Requests,
     circuits: Circuits,
+    /// The nodes whose invariants are not checked, besides the Byzantine ones.
+    damaged: Vec<Address>,
 }
 
 impl Run {
@@ -46,7 +48,8 @@ impl Run {
         let world = build_simulation::world(scenario, seed, &mut sink);
         let driver = Driver::new(world, build_simulation::journal(scenario));
         let oracles = build_simulation::panel(scenario);
-        Run { driver, sink, oracles, findings: Vec::new(), requests, circuits: Circuits::default() }
+        let (findings, circuits, damaged) = Default::default();
+        Run { driver, sink, oracles, findings, requests, circuits, damaged }
     }
 
     /// Runs to `until`, and returns the first internal invariant that a correct node violates.
@@ -65,6 +68,7 @@ impl Run {
             if first.is_none()
                 && let Some((node, invariant)) = self.driver.world().broken_invariant()
                 && !self.is_byzantine(node)
+                && !self.damaged.contains(&node)
             {
                 let detail = format!("{node} violates it at {}", self.driver.position().at);
                 first = Some(Failure { claim: Claim::Invariant(invariant), detail });
@@ -88,6 +92,7 @@ pub fn judge(case: &Case) -> Option<Failure> {
     let (calm, end) = (instant(case.calm()), Instant::ZERO + scenario.until);
     let requests = Requests::new(calm, cluster.service == Service::MayAbort);
     let mut run = Run::new(&scenario, case.seed, requests);
+    run.damaged.extend(cluster.damaged.iter().map(|node| Address::Node(*node as u16)));
     let can_end_early = awaits_only_requests(&run.oracles, cluster);
     let mut invariant = None;
     let mut now = Instant::ZERO;

@@ -8,6 +8,7 @@
 //!
 //! `FAULTLAB_SEEDS`, such as `17` or `5001..=9000`, replaces the usual seeds.
 
+mod beyond_limits;
 mod case;
 mod circuits;
 mod cluster;
@@ -28,9 +29,11 @@ mod clusters {
     pub mod clients;
     pub mod commit;
     pub mod consensus;
+    pub mod default_bounds;
     pub mod epidemic;
     pub mod pbft;
     pub mod quorum_store;
+    pub mod returning_members;
 }
 
 use std::collections::BTreeMap;
@@ -61,14 +64,18 @@ fn parse_seeds(text: &str) -> Vec<u64> {
     seeds
 }
 
-fn sweep<C: Shrinkable>(draw: impl Fn(u64) -> C) {
-    let seeds = match std::env::var("FAULTLAB_SEEDS") {
+/// Returns the seeds in `FAULTLAB_SEEDS`, or else the selected share of the first `runs`.
+fn sweep_seeds(runs: u64) -> Vec<u64> {
+    match std::env::var("FAULTLAB_SEEDS") {
         Ok(text) => parse_seeds(&text),
-        Err(_) => share(1..=RUNS).collect(),
-    };
+        Err(_) => share(1..=runs).collect(),
+    }
+}
+
+fn sweep<C: Shrinkable>(draw: impl Fn(u64) -> C) {
     let mut failures: BTreeMap<Claim, Vec<(C, Failure)>> = BTreeMap::new();
     let (mut runs, mut failed) = (0, 0);
-    for seed in seeds {
+    for seed in sweep_seeds(RUNS) {
         let case = draw(seed);
         runs += 1;
         if let Some(failure) = judge_and_name_panic(&case) {
@@ -134,6 +141,8 @@ sweeps![
     epidemic::swim,
     epidemic::phi_accrual,
     clients::client_mechanisms,
+    default_bounds::default_bounds,
+    returning_members::returning_members,
 ];
 
 #[test]

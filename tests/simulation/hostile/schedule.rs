@@ -50,6 +50,13 @@ pub fn draw(cluster: &Cluster, dice: &mut Dice) -> Vec<Planned> {
         if dice.percent(50) {
             add_restarts_in_bad_network(&mut schedule, &kinds, cluster, dice);
         }
+        if chosen.contains(&Kind::GroupDisk) && kinds.contains(&Kind::GroupRestart) {
+            for _ in 0..dice.between(1, 4) {
+                let nodes = dice.up_to(&cluster.victims, cluster.nodes);
+                let at = START + dice.between(0, cluster.window);
+                schedule.extend(stall_and_power_loss(&nodes, at, dice));
+            }
+        }
     }
     for node in &cluster.byzantine {
         for text in faults::byzantine(*node, cluster, dice) {
@@ -103,6 +110,18 @@ fn after_event(fault: &Fault, cluster: &Cluster, dice: &mut Dice) -> Fault {
         lasts: lasts + 1_000,
         outlives: *outlives,
     }
+}
+
+/// Stalls the disks of `nodes` at `at`, and then cuts their power. They all lose the same steps.
+pub fn stall_and_power_loss(nodes: &[u64], at: u64, dice: &mut Dice) -> [Planned; 2] {
+    let nodes = faults::group(nodes);
+    let (lasts, down) = (dice.magnitude(10, 500), dice.magnitude(1, 500));
+    let stall = faults::disk_stall(&nodes, lasts, dice);
+    let loss = format!("CrashRecovery(node: {nodes}, disk: UnsyncedLost, down: \"{down}ms\")");
+    [
+        Planned::temporary(at, &Fault { text: stall, lasts: lasts + 1, outlives: lasts }),
+        Planned::temporary(at + lasts, &Fault { text: loss, lasts: down, outlives: 0 }),
+    ]
 }
 
 /// Adds restarts during one long network fault. The nodes are then out of step when they forget

@@ -1,6 +1,6 @@
 //! Tendermint and `HotStuff`.
 
-use super::pbft::replicas;
+use super::pbft::{replicas, vary_disk_damage};
 use crate::hostile::cluster::{Cluster, Section};
 use crate::hostile::dice::Dice;
 use crate::hostile::faults::{self, Fault, Kind};
@@ -28,36 +28,11 @@ pub fn hotstuff(dice: &mut Dice) -> Cluster {
 fn chain(protocol: &'static str, dice: &mut Dice) -> Cluster {
     let mut cluster = replicas(protocol, dice);
     cluster.vary_latency(dice);
-    if dice.percent(20) {
-        damage_disks(&mut cluster, dice);
-    }
+    vary_disk_damage(&mut cluster, dice);
     if dice.percent(60) {
         end_with_restarts(&mut cluster, dice);
     }
     cluster
-}
-
-/// Keeps the lost nodes running, but lets their disks lose or corrupt what they have stored. They
-/// still count among the f faulty nodes.
-fn damage_disks(cluster: &mut Cluster, dice: &mut Dice) {
-    for node in std::mem::take(&mut cluster.lost) {
-        let damage = dice.pick(&[
-            "FlipBit(place: Disk",
-            "ForgetfulDisk(disk: Wiped",
-            "ForgetfulDisk(disk: UnsyncedLost",
-        ]);
-        if damage.starts_with("ForgetfulDisk") {
-            // A node that forgets its votes may vote twice.
-            cluster.unclaimed.push("proven culprit");
-        }
-        for _ in 0..dice.between(1, 4) {
-            let (at, lasts) = (START + dice.between(0, cluster.window), dice.magnitude(10, 1_000));
-            let down = dice.magnitude(1, 1_000);
-            let restart = format!("CrashRecovery(node: \"n{node}\", down: \"{down}ms\")");
-            add(cluster, at, lasts + 1, format!("{damage}, node: \"n{node}\")"));
-            add(cluster, at + lasts, down, restart);
-        }
-    }
 }
 
 /// Ends the storm with restarts in a bad network. By then the lost nodes are gone, and no later
@@ -71,8 +46,4 @@ fn end_with_restarts(cluster: &mut Cluster, dice: &mut Dice) {
         let restart = faults::benign(Kind::GroupRestart, cluster, false, dice);
         cluster.extra_faults.push(Planned::temporary(start + dice.between(0, lasts), &restart));
     }
-}
-
-fn add(cluster: &mut Cluster, at: u64, lasts: u64, text: String) {
-    cluster.extra_faults.push(Planned::temporary(at, &Fault { text, lasts, outlives: 0 }));
 }

@@ -16,11 +16,11 @@ fn all_but(cluster: &Cluster, node: u64) -> Vec<u64> {
 }
 
 /// Sometimes turns deduplication off. A retried write may then take effect twice (Ongaro 2014,
-/// §6.3), but everything else must hold.
+/// §6.3), and so overwrite a later one. Everything else must hold.
 fn vary_idempotency(cluster: &mut Cluster, dice: &mut Dice) {
     if dice.percent(15) {
         cluster.require(Section::Protocol, "idempotency: false");
-        cluster.unclaimed.extend(["linearizable", "repeated work"]);
+        cluster.unclaimed.extend(["linearizable", "repeated work", "durable"]);
     }
 }
 
@@ -47,6 +47,7 @@ pub fn primary_backup(dice: &mut Dice) -> Cluster {
         cluster.vary(Section::Protocol, "lease_reads: true");
         cluster.exclude(&Kind::CLOCKS);
     } else {
+        cluster.switches.push("check_lease");
         cluster.vary_some(&["check_lease: false"], dice);
     }
     vary_idempotency(&mut cluster, dice);
@@ -78,6 +79,7 @@ fn transactions(protocol: &'static str, keys: &[u64], dice: &mut Dice) -> (Clust
     cluster.recovery = 2_000;
     cluster.vary_routing(dice);
     cluster.vary_some(&["acks: false"], dice);
+    cluster.switches.push("acks");
     vary_idempotency(&mut cluster, dice);
     let coordinator = assign_role(&mut cluster, "coordinator", dice);
     (cluster, coordinator)
@@ -112,6 +114,7 @@ pub fn two_phase_commit(dice: &mut Dice) -> Cluster {
     }
     let settings = ["cooperative: false", "refuses: 10", "decision_timeout: \"30ms..50ms\""];
     cluster.vary_some(&settings, dice);
+    cluster.switches.push("cooperative");
     // It blocks while its coordinator is down (Skeen 1981).
     cluster.unclaimed.push("non-blocking");
     cluster

@@ -44,6 +44,7 @@ pub fn raft(dice: &mut Dice) -> Cluster {
         return cluster;
     }
     cluster.vary_some(&["pre_vote: true", "check_quorum: true", "first_leader: \"n1\""], dice);
+    cluster.switches.extend(["pre_vote", "check_quorum"]);
     cluster.lose(&cluster.all(), (cluster.nodes - 1) / 2, dice);
     cluster.vary_routing(dice);
     cluster
@@ -57,6 +58,7 @@ fn change_members(cluster: &mut Cluster, dice: &mut Dice) {
     let guards = ["pre_vote: true", "check_quorum: true", "pre_vote: true, check_quorum: true"];
     cluster.require(Section::Protocol, dice.pick(&guards));
     cluster.vary_some(&["joint_consensus: true"], dice);
+    cluster.switches.push("joint_consensus");
     let fewest = if cluster.nodes > 3 { dice.pick(&[1, 3]) } else { 1 };
     let mut entries = Vec::new();
     let (mut at, mut previous) = (0, String::new());

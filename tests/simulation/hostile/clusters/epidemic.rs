@@ -17,11 +17,18 @@ pub fn gossip(dice: &mut Dice) -> Cluster {
     cluster.vary(Section::Protocol, format!("k: {}", dice.pick(&[1, 2, 5])));
     cluster.vary_some(&["rumours: false", "synchronous: true", "update_signatures: true"], dice);
     cluster.vary_some(&["feedback: false", "counter: false", "reset: false"], dice);
+    cluster.switches.extend(["rumours", "feedback", "counter", "update_signatures"]);
     if dice.percent(50) {
         // A clock that is far ahead discards death certificates early. Demers et al. (§2) assume
         // that clock errors are small next to a certificate's life.
         cluster.vary(Section::Workload, "deletes_percent: 30");
         cluster.exclude(&[Kind::ClockStep]);
+    }
+    if dice.percent(50) {
+        cluster.exclude(&Kind::CLOCKS);
+    } else {
+        // The clocks order the writes, so an older one can replace a newer one.
+        cluster.unclaimed.push("durable");
     }
     // Nothing can deliver an update across a permanent partition.
     cluster.lasting_kinds = vec![Kind::Pause];
@@ -45,6 +52,7 @@ pub fn swim(dice: &mut Dice) -> Cluster {
     cluster.vary_duplicates_and_disk(dice);
     cluster.vary_some(&["round_robin: false", "incarnation_signatures: true"], dice);
     cluster.vary_some(&["synchronous: true", "lambda: 1", "helpers: 0"], dice);
+    cluster.switches.extend(["round_robin", "incarnation_signatures"]);
     if dice.percent(25) {
         cluster.kinds = [Kind::RESTARTS, Kind::CLOCKS].concat();
     } else {

@@ -2,7 +2,8 @@
 
 use crate::hostile::cluster::{Cluster, Section};
 use crate::hostile::dice::Dice;
-use crate::hostile::faults::Kind;
+use crate::hostile::faults::{Fault, Kind};
+use crate::hostile::schedule::{Planned, START, stall_and_power_loss};
 
 const CHECKPOINTS_PER_SECOND_MAX: u64 = 5;
 
@@ -24,6 +25,44 @@ pub fn replicas(protocol: &'static str, dice: &mut Dice) -> Cluster {
     cluster
 }
 
+/// Sometimes keeps the lost nodes running, but lets their disks lose or corrupt what they have
+/// stored. They still count among the f faulty nodes.
+pub fn vary_disk_damage(cluster: &mut Cluster, dice: &mut Dice) {
+    if !dice.percent(20) {
+        return;
+    }
+    for node in std::mem::take(&mut cluster.lost) {
+        let damage = dice.pick(&[
+            "FlipBit(place: Disk",
+            "ForgetfulDisk(disk: Wiped",
+            "ForgetfulDisk(disk: UnsyncedLost",
+        ]);
+        if damage.starts_with("ForgetfulDisk") {
+            // A node that forgets its votes may vote twice.
+            cluster.unclaimed.push("proven culprit");
+        }
+        cluster.damaged.push(node);
+        let mut others = cluster.all();
+        others.retain(|other| *other != node);
+        for _ in 0..dice.between(1, 4) {
+            let (at, lasts) = (START + dice.between(0, cluster.window), dice.magnitude(10, 1_000));
+            let down = dice.magnitude(1, 1_000);
+            let restart = format!("CrashRecovery(node: \"n{node}\", down: \"{down}ms\")");
+            add(cluster, at, lasts + 1, format!("{damage}, node: \"n{node}\")"));
+            add(cluster, at + lasts, down, restart);
+            // The others may lose their unsynced votes at the same time.
+            if dice.percent(50) {
+                let stalled = dice.up_to(&others, cluster.nodes - 1);
+                cluster.extra_faults.extend(stall_and_power_loss(&stalled, at, dice));
+            }
+        }
+    }
+}
+
+fn add(cluster: &mut Cluster, at: u64, lasts: u64, text: String) {
+    cluster.extra_faults.push(Planned::temporary(at, &Fault { text, lasts, outlives: 0 }));
+}
+
 pub fn pbft(dice: &mut Dice) -> Cluster {
     let mut cluster = replicas("Pbft", dice);
     // Replicas order only two intervals ahead of their stable checkpoint, which must be enough for
@@ -42,8 +81,9 @@ pub fn pbft(dice: &mut Dice) -> Cluster {
         cluster.nodes = dice.between(1, 3);
         (cluster.victims, cluster.byzantine, cluster.lost) = (cluster.all(), vec![], vec![]);
     }
+    vary_disk_damage(&mut cluster, dice);
     // With 3f + 3 replicas, a quorum can do without f + 1.
-    if cluster.nodes.is_multiple_of(3) && dice.percent(50) {
+    if cluster.nodes.is_multiple_of(3) && cluster.extra_faults.is_empty() && dice.percent(50) {
         let mut others = cluster.all();
         others.retain(|node| !cluster.lost.contains(node) && !cluster.byzantine.contains(node));
         cluster.lost.push(dice.pick(&others));
@@ -73,13 +113,17 @@ pub fn generals(dice: &mut Dice) -> Cluster {
     if dice.percent(40) {
         cluster.byzantine.push(commander);
         // The loyal lieutenants need only agree, even if it is on a fabricated order (IC1).
-        cluster.unclaimed.push("validity");
+        cluster.unclaimed.extend(["validity", "durable"]);
     }
     let faulty = dice.some(&lieutenants, depth - cluster.byzantine.len() as u64);
     if dice.percent(40) {
         strike_traitors(&mut cluster, &faulty);
     } else {
         strike_restarting_generals(&mut cluster, commander, &faulty, dice);
+    }
+    if !cluster.byzantine.is_empty() {
+        // A traitor can answer a read with anything.
+        cluster.unclaimed.push("integrity");
     }
     cluster.vary_routing(dice);
     cluster
@@ -113,7 +157,8 @@ fn strike_restarting_generals(
 ) {
     cluster.victims = lieutenants.to_vec();
     cluster.kinds = Kind::RESTARTS.repeat(3);
-    cluster.kinds.extend([Kind::SlowDisk, Kind::FrozenDisk, Kind::FullDisk, Kind::ClockStep]);
+    cluster.kinds.extend([Kind::SlowDisk, Kind::FrozenDisk, Kind::FullDisk, Kind::GroupDisk]);
+    cluster.kinds.push(Kind::ClockStep);
     cluster.kinds.extend([Kind::SlowClientLink, Kind::Gray, Kind::Burst]);
     if lieutenants.is_empty() || dice.percent(50) {
         cluster.victims.push(commander);

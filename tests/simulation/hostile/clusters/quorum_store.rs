@@ -10,6 +10,7 @@ pub fn quorum_store(dice: &mut Dice) -> Cluster {
     cluster.vary_duplicates_and_disk(dice);
     cluster.vary_latency(dice);
     cluster.vary_some(&["read_repair: false"], dice);
+    cluster.switches.push("read_repair");
     add_quorums(&mut cluster, dice);
     cluster.vary_policy(dice);
     if dice.percent(60) {
