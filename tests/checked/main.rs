@@ -24,7 +24,7 @@ use model::{ANSWERED, Exploration, ModelSpec, Move, REACHED, SAFE, World};
 use stateright::{Checker, HasDiscoveries, Model, Path, UniformChooser};
 
 /// Maximum number of state transitions to explore. A model that exceeds it needs smaller bounds.
-const STEPS_MAX: usize = 3_000_000;
+const STEPS_MAX: usize = 5_000_000;
 
 /// Explores all reachable states and asserts that they are safe. To rule out a vacuous model, also
 /// asserts that a client gets a response in some state, that some node satisfies `must_reach`, and

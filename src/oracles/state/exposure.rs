@@ -1,7 +1,5 @@
 //! Records which kinds of event a run has had, to tell which properties it could have violated.
 
-use std::fmt;
-
 use super::ground_truth::{GroundTruth, Member};
 use crate::sim::client::DELETED;
 use crate::sim::{
@@ -9,7 +7,7 @@ use crate::sim::{
     Role,
 };
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the events are independent")]
 pub(crate) struct Exposure {
     pub has_write_request: bool,
@@ -42,17 +40,6 @@ pub(crate) struct Exposure {
     /// Whether a node has suspected one that had crashed.
     pub has_detected_crash: bool,
     pub first_repair: Option<Instant>,
-}
-
-/// Shows only what a verdict depends on. The model checker tells states apart by this text, and the
-/// other fields would split them by the order of their events.
-impl fmt::Debug for Exposure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Exposure")
-            .field("has_append", &self.has_append)
-            .field("has_fault", &self.has_fault)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Exposure {

@@ -38,6 +38,7 @@ pub enum Service {
 }
 
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
 pub struct Cluster {
     /// The protocol's name in a scenario file.
     pub protocol: &'static str,
