@@ -81,8 +81,9 @@ impl Rotation {
         (chosen, skipped)
     }
 
-    /// Notes that an attempt goes to `chosen` because `skipped` is unhealthy or its circuit is open.
-    /// With sticky routing, `chosen` is then the node in use, so that its failure moves the client on.
+    /// Notes that an attempt goes to `chosen` because `skipped` is unhealthy or its circuit is
+    /// open. With sticky routing, `chosen` is then the node in use, so that its failure moves the
+    /// client on.
     pub(super) fn divert(&mut self, skipped: Address, chosen: Address) {
         if !self.is_sticky() || self.next != skipped {
             return;

@@ -139,7 +139,7 @@ fn replay_token(replay: &Replay, at: Option<Instant>, seed: Option<u64>) -> Resu
     }
     Ok(match at {
         Some(at) => {
-            // The new token records today's run, so whoever opens it gets no note.
+            // The new token records today's run, so the recipient gets no note.
             super::run::reopen_with_notes(replay)?;
             Replay::of(&replay.play_to(at)?).to_token()
         }

@@ -1,8 +1,8 @@
 //! Validity: every decided value was requested by a client (Lamport 2001, §2.1: only a value that
 //! has been proposed may be chosen). No-ops are exempt.
 //!
-//! A request's ID is not enough, because a bit flip or a Byzantine node can change its value. So the
-//! operation is compared too, unless the entry has only the hash of a block of signed requests.
+//! A request's ID is not enough, because a bit flip or a Byzantine node can change its value. So
+//! the operation is compared too, unless the entry has only the hash of a block of signed requests.
 
 use std::collections::BTreeSet;
 

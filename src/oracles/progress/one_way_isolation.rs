@@ -3,11 +3,12 @@
 //! If keys are written often, each update that such a node misses or fails to spread is soon
 //! superseded, so none stays undelivered for long. The detector therefore adds up the time that a
 //! node spends waiting, over all updates. For example, n3 misses ten updates in a row, and each is
-//! superseded after 1 s. Its wait to receive is then 10 s. The wait ends when any update from another
-//! node reaches n3, even an outdated one.
+//! superseded after 1 s. Its wait to receive is then 10 s. The wait ends when any update from
+//! another node reaches n3, even an outdated one.
 //!
 //! The eventual delivery oracle drives the detector. It calls `record_delivery` for each
-//! update that arrives, `sample` at intervals with the waiting nodes, and `overdue` to get the result.
+//! update that arrives, `sample` at intervals with the waiting nodes, and `overdue` to get the
+//! result.
 
 use std::collections::BTreeSet;
 

@@ -23,8 +23,8 @@ pub(super) struct Step<'a> {
     /// is reported in the trace only at the end. A message's random latency depends on its position
     /// among the handler's outputs, so an earlier report would change that latency.
     pub stale_sender: Option<Address>,
-    /// Updates that arrived after a newer version, one for each writer. They too are reported at the
-    /// end.
+    /// Updates that arrived after a newer version, one for each writer. They too are reported at
+    /// the end.
     superseded: Vec<StoredVersion>,
 }
 
@@ -132,7 +132,8 @@ impl<'a> Step<'a> {
             {
                 self.stale_sender = Some(from);
             }
-            // If a key is written often, this may be the only sign that the writer's updates arrive.
+            // If a key is written often, this may be the only sign that the writer's updates
+            // arrive.
             let stored = update.stored_version();
             let (_, writer) = stored.version;
             let is_noted = self.superseded.iter().any(|other| other.version.1 == writer);

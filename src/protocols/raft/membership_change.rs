@@ -200,8 +200,8 @@ impl Step<'_> {
         Some(Members::only(current.without_node(removed)))
     }
 
-    /// Returns whether `node` responds, and is within one `AppendEntries` batch of the commit index,
-    /// so that making it a voter does not stall commits (Raft dissertation §4.2.1).
+    /// Returns whether `node` responds, and is within one `AppendEntries` batch of the commit
+    /// index, so that making it a voter does not stall commits (Raft dissertation §4.2.1).
     fn has_caught_up(&self, node: u16) -> bool {
         // The leader has every entry of its own log.
         if node == self.state.me {

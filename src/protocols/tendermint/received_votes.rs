@@ -17,8 +17,8 @@ use crate::sim::Signed;
 /// Maximum number of proposals stored per round. An honest proposer makes one, and two prove
 /// equivocation.
 pub const PROPOSALS_MAX: usize = 2;
-/// Maximum number of rounds stored per height. The oldest that is not cited is evicted first. If an evicted
-/// round decided a block, this validator learns of the decision from a peer instead.
+/// Maximum number of rounds stored per height. The oldest that is not cited is evicted first. If an
+/// evicted round decided a block, this validator learns of the decision from a peer instead.
 pub const ROUNDS_MAX: usize = 128;
 
 /// Maximum number of distinct votes stored per validator, round and step. An honest validator casts
@@ -175,8 +175,9 @@ impl Rounds {
         self.0.entry(round).or_default()
     }
 
-    /// Returns the oldest round, other than `valid_round`, that no stored proposal or prevote cites.
-    /// A validator may need a whole chain of cited rounds at once, before it can vote for a block.
+    /// Returns the oldest round, other than `valid_round`, that no stored proposal or prevote
+    /// cites. A validator may need a whole chain of cited rounds at once, before it can vote for a
+    /// block.
     fn least_needed(&self, valid_round: Option<u64>) -> Option<u64> {
         let cited: BTreeSet<u64> = self.0.values().flat_map(Round::cited_rounds).collect();
         let evictable = self.0.keys().copied().filter(|round| Some(*round) != valid_round);

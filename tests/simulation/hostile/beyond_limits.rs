@@ -134,7 +134,8 @@ fn final_stores(scenario: &Scenario, driver: &Driver) -> Vec<BTreeMap<u64, u64>>
     nodes.map(|node| node.report.store.into_iter().collect()).collect()
 }
 
-/// Returns the stores at `wait` after a further restart of all nodes. They show what the disks have.
+/// Returns the stores at `wait` after a further restart of all nodes. They show what the disks
+/// have.
 fn stores_after_restart(scenario: &Scenario, seed: u64, wait: Span) -> Vec<BTreeMap<u64, u64>> {
     let restart = format!(
         r#"protocol: Raft(), nodes: 1, until: "{}",

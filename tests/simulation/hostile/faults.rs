@@ -166,7 +166,8 @@ pub fn benign(kind: Kind, cluster: &Cluster, at_leader: bool, dice: &mut Dice) -
     Fault { text, lasts, outlives }
 }
 
-/// Draws a fault that keeps the writes of `nodes` from their disks, for at most `delay` beyond its end.
+/// Draws a fault that keeps the writes of `nodes` from their disks, for at most `delay` beyond its
+/// end.
 pub fn disk_stall(nodes: &str, delay: u64, dice: &mut Dice) -> String {
     if dice.percent(50) {
         format!("FrozenDisk(node: {nodes})")

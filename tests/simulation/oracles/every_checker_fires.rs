@@ -2,7 +2,8 @@
 //! reported. A checker that never fires would pass every other test.
 //!
 //! Most properties fall to the faults in `attacks.txt`, or to a built-in scenario. The others hold
-//! under all faults, so a bug is planted: the nodes' reports are changed before the oracles see them.
+//! under all faults, so a bug is planted: the nodes' reports are changed before the oracles see
+//! them.
 
 use std::collections::BTreeSet;
 

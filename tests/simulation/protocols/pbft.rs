@@ -188,7 +188,8 @@ fn half_of_the_requests_are_served_around_a_partition_on_a_lossy_network() {
     }
 }
 
-/// Without the resending of backlogs, this run would commit to its end, but too late for any client.
+/// Without the resending of backlogs, this run would commit to its end, but too late for any
+/// client.
 #[test]
 #[ignore = "slow"]
 fn a_cluster_with_a_backlog_responds_to_its_clients_again() {

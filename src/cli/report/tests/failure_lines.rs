@@ -31,7 +31,8 @@ fn is_stale(trace: &Trace, read: &RawRequest) -> bool {
         && earlier.any(|it| write.is_none_or(|write| !it.precedes(write)))
 }
 
-/// Returns whether a write was acknowledged, and later was missing on all nodes, or on one that took over.
+/// Returns whether a write was acknowledged, and later was missing on all nodes, or on one that
+/// took over.
 fn is_lost(trace: &Trace, write: &RawRequest) -> bool {
     let Some((_, acknowledged)) = write.ended.filter(|_| write.outcome == Some(Outcome::Written))
     else {

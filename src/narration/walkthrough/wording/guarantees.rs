@@ -91,7 +91,7 @@ static OF_ALL_NODES: [Phrases; 12] = [
     Phrases {
         kinds: &[&integrity::KIND],
         holds: "no false value has spread",
-        violated: "a false value has spread",
+        violated: "a false value was stored or read",
     },
     Phrases {
         kinds: &[&eventual_delivery::KIND],
