@@ -25,6 +25,9 @@ pub const RECENT_WINDOW: Span = Span::secs(2);
 pub const BASELINE_AGE_MAX: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
 pub const SAMPLES_MIN: usize = 10;
+/// Minimum number of responses for a baseline latency. The first few may all be to the quickest kind
+/// of request, next to which every other kind would look slow for ever.
+const LATENCY_SAMPLES_MIN: usize = 30;
 /// A node is anomalous if its share of failed or slow attempts exceeds the baseline by more than
 /// this many percentage points.
 pub const ANOMALY_MARGIN_PERCENT: usize = 5;
@@ -176,7 +179,8 @@ impl Anomaly {
         let failed = total - latencies.len();
         Baseline {
             bad_percent: failed * 100 / total,
-            slow_threshold: Some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)),
+            slow_threshold: (latencies.len() >= LATENCY_SAMPLES_MIN)
+                .then_some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)),
         }
     }
 

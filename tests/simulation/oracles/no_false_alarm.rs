@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use faultlab::lab::scenario::{PlannedSwitch, build_simulation, builtin};
 use faultlab::lab::{Scenario, read_scenario};
-use faultlab::sim::{ClientReport, EventKind, Span, TraceLevel, TraceSink};
-use faultlab::workloads::MonitorSpec;
+use faultlab::oracles::Finding;
+use faultlab::sim::{ClientReport, EventKind, Instant, Span, TraceLevel, TraceSink};
 
 use crate::bare_run::{PROTOCOLS, parse, run};
 use crate::share::share;
@@ -67,7 +67,7 @@ impl UnsafeSettings {
     fn excuse(&self, case: &Case, property: &str) -> bool {
         self.0.iter().any(|[protocols, settings, properties]| {
             protocols.contains(&case.protocol)
-                && settings.iter().any(|setting| case.has(setting))
+                && settings.iter().any(|setting| case.changed.contains(setting))
                 && properties.contains(&property)
         })
     }
@@ -79,14 +79,6 @@ struct Case {
     changed: Vec<&'static str>,
     label: String,
     scenario: Scenario,
-}
-
-impl Case {
-    /// Returns whether `setting` is one of the changed switches, or of the probes.
-    fn has(&self, setting: &str) -> bool {
-        let is_probe = |monitor: &MonitorSpec| format!("{:?}", monitor.probe) == setting;
-        self.changed.contains(&setting) || self.scenario.monitors.iter().any(is_probe)
-    }
 }
 
 fn switch_states(scenario: &Scenario) -> Vec<(&'static str, bool)> {
@@ -147,6 +139,14 @@ fn cases(protocol: &'static str, nodes: u16) -> Vec<Case> {
     cases
 }
 
+/// Returns whether a finding is the manual's slow first request: random timeouts can make several
+/// nodes compete for the first election or ballot.
+fn is_slow_start(case: &Case, finding: &Finding) -> bool {
+    ["Raft", "MultiPaxos", "Paxos"].contains(&case.protocol)
+        && finding.property == "on time"
+        && finding.at < Instant::ZERO + Span::secs(1)
+}
+
 fn assert_no_findings(cases: Vec<Case>) {
     let unsafe_settings = UnsafeSettings::documented();
     let mut found: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
@@ -160,11 +160,17 @@ fn assert_no_findings(cases: Vec<Case>) {
                     EventKind::Client(ClientReport::Judged { healthy: false, .. })
                 );
             });
-            if has_alarm && !unsafe_settings.excuse(&case, "false alarm") {
+            let mut findings = finished.findings;
+            let slow_first_requests =
+                findings.extract_if(.., |it| is_slow_start(&case, it)).count();
+            // An anomaly detector rightly reports those requests.
+            if has_alarm
+                && slow_first_requests == 0
+                && !unsafe_settings.excuse(&case, "false alarm")
+            {
                 let line = format!("{} nodes, seed {seed}, {}", case.scenario.nodes, case.label);
                 found.entry((case.protocol, "alarm")).or_default().push(line);
             }
-            let mut findings = finished.findings;
             findings.retain(|finding| !unsafe_settings.excuse(&case, finding.property));
             findings.sort_by_key(|finding| finding.property);
             findings.dedup_by_key(|finding| finding.property);

@@ -492,6 +492,11 @@ impl Step<'_> {
         if let Some(decided) = self.state.decided {
             return self.out.answer(call, outcome(&decided.value, call, op));
         }
+        // No client writes a monitor's key, so its probe needs no ballot. Otherwise the probes of
+        // all nodes would preempt each other, and the clients' first write.
+        if matches!((call.client, op), (Address::Monitor(_), Op::Read { .. })) {
+            return self.out.answer(call, Outcome::Read(None));
+        }
         let earlier_attempt =
             self.state.waiting.iter_mut().find(|request| request.call.key() == call.key());
         if let Some(request) = earlier_attempt {
