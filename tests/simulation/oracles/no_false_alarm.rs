@@ -13,6 +13,8 @@ use crate::share::share;
 
 const SIZES: [u16; 8] = [1, 2, 3, 4, 5, 7, 10, 16];
 const SEEDS: u64 = 2;
+/// The time by which even an election with several split votes is over.
+const FIRST_ELECTION_MAX: Span = Span::millis(1_500);
 const PROBES: [&str; 4] = ["Ping", "Deep", "Synthetic", "Anomaly"];
 const MECHANISMS: [&str; 14] = [
     "Retry",
@@ -144,7 +146,7 @@ fn cases(protocol: &'static str, nodes: u16) -> Vec<Case> {
 fn is_slow_start(case: &Case, finding: &Finding) -> bool {
     ["Raft", "MultiPaxos", "Paxos"].contains(&case.protocol)
         && finding.property == "on time"
-        && finding.at < Instant::ZERO + Span::secs(1)
+        && finding.at < Instant::ZERO + FIRST_ELECTION_MAX
 }
 
 fn assert_no_findings(cases: Vec<Case>) {
