@@ -46,7 +46,7 @@ pub enum State {
     Connected,
     /// The instance's queue or one of its connection pools is full.
     Overloaded,
-    /// The instance lost the contents of its cache, which is still less than half full.
+    /// The instance lost entries of its cache, and has not yet regained half of them.
     ColdCache,
     /// The instance is recovering from an outage and admits only some users.
     Ramping,

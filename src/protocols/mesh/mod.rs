@@ -33,6 +33,7 @@
 //! Non-goals: request payloads.
 
 mod accessors;
+mod coldness;
 pub mod config_value_types;
 pub(crate) mod facts;
 mod health_check_spec;

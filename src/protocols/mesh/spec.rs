@@ -106,6 +106,10 @@ pub struct PartSpec {
     /// admitted. Zero admits all of them at once.
     #[serde(rename(deserialize = "slow_start"), alias = "ramp")]
     pub ramp: Span,
+    /// The time out of service over which an instance goes from warm to fully cold. If set, a
+    /// shorter outage has a quicker recovery: see `coldness`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub cold_after: Option<SpanRange>,
     /// An admin command that this service issues once, if all its dependencies approve.
     pub command: Option<CommandSpec>,
     /// Services that this one protects: it rejects any admin command that would stop all instances
@@ -170,6 +174,7 @@ impl Default for PartSpec {
             keeps: None,
             check: CheckSpec::default(),
             ramp: Span::ZERO,
+            cold_after: None,
             command: None,
             guards: Vec::new(),
             repairs: None,

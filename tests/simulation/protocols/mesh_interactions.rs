@@ -143,6 +143,38 @@ fn one_failed_check_does_not_start_the_restore_delay() {
 
 #[test]
 #[ignore = "slow"]
+fn the_restore_delay_is_in_proportion_to_how_cold_an_instance_is() {
+    let graph = format!(
+        r#"{USERS}, "db": (), "api": (depends_on: {{"db": (per_request: 0)}}, cold_after: "5s..25s",
+            health_check: (interval: "100ms", timeout: "50ms", depends_on: ["db"], restore_delay: "20s..20s"))"#
+    );
+    for (downtime, delay) in [(4.0, 0.0), (15.0, 10.0), (40.0, 20.0)] {
+        let run = run(&graph, &[&during(1.0, 1.0 + downtime, "Kill(node: @db)")], 70);
+        let back_at = 1.0 + downtime + delay;
+        assert_near(run.failed(back_at - 2.0..back_at - 1.0), 1.0);
+        assert_serves(&run, back_at + 1.0);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_slow_start_is_in_proportion_to_how_cold_an_instance_is() {
+    let graph = format!(
+        r#"{USERS}, "db": (health_check: None),
+        "api": (depends_on: ["db"], slow_start: "40s", cold_after: "5s..25s")"#
+    );
+    for (downtime, ramp) in [(4.0, 0.0), (15.0, 20.0), (30.0, 40.0)] {
+        let end = 1.0 + downtime;
+        let run = run(&graph, &[&during(1.0, end, "Kill(node: @db)")], 80);
+        // A ramp rejects half of the requests while it lasts.
+        let rejected_seconds = run.failed(end..end + 45.0) * 45.0;
+        assert!((rejected_seconds - ramp / 2.0).abs() < 2.0, "{downtime}: {rejected_seconds}");
+        assert_serves(&run, end + ramp + 1.0);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_guard_does_not_count_standby_instances() {
     let graph = format!(
         r#"{USERS}, "api": (replicas: 2, autoscale: (max_replicas: 3)), "guard": (guards: ["api"]),

@@ -319,6 +319,7 @@ mod tests {
         for (field, value) in [
             ("kinds", r#"{"report": (per_request: {"db": 5})}"#),
             ("slow_start", r#""5s""#),
+            ("cold_after", r#""1s..5s""#),
             ("command", r#"(at: "1s", stops: "db")"#),
             ("guards", r#"["db"]"#),
             ("repairs", r#"(watches: "db")"#),

@@ -83,6 +83,7 @@ fn traffic_source_warnings(spec: &PartSpec) -> Vec<Problem> {
         ("health_check", spec.check != default.check),
         ("kinds", !spec.kinds.is_empty()),
         ("slow_start", spec.ramp != default.ramp),
+        ("cold_after", spec.cold_after.is_some()),
         ("command", spec.command.is_some()),
         ("guards", !spec.guards.is_empty()),
         ("repairs", spec.repairs.is_some()),

@@ -6,11 +6,11 @@
 //!
 //! A *revalidation* calls the dependencies without a request, which resets that age. It runs
 //! periodically (`Timer::Renew`), unless the `cache_refresh` switch is off. A cache is *cold* from
-//! the time that it is emptied until it is half full again.
+//! the time that it loses entries until it has regained half of them.
 
 use super::Step;
 use super::state::WorkOrigin;
-use crate::protocols::mesh::{Answer, KeepsSpec, Stale, Timer};
+use crate::protocols::mesh::{Answer, KeepsSpec, Stale, Timer, coldness};
 use crate::sim::event_and_timer_text::{COLD_CACHE, STALE_CACHE};
 use crate::sim::{DecisionKind, Instant, Span};
 
@@ -26,8 +26,8 @@ pub struct CacheState {
     pub refreshed_at: Instant,
     /// Time of the last request to the cache.
     pub accessed_at: Instant,
-    /// Whether the cache has been reported as cold (mostly empty) and has not refilled since.
-    pub is_cold: bool,
+    /// While the cache is cold, the number of entries at which it is warm again.
+    warm_at: Option<u32>,
     /// Whether the cache is known to be serving stale entries. Set when that is reported in the
     /// trace, and cleared when the cache is refreshed.
     pub is_stale: bool,
@@ -68,16 +68,32 @@ impl Step<'_> {
     }
 
     pub(super) fn empty_cache(&mut self) {
-        self.cache().entry_count = 0;
-        if self.service.spec.cache().is_some() {
-            self.report_cold_cache();
+        if let Some(spec) = self.service.spec.cache() {
+            self.shrink_cache(spec, 0);
         }
     }
 
-    fn report_cold_cache(&mut self) {
-        if !self.cache().is_cold {
-            self.cache().is_cold = true;
+    /// Discards all but `kept` entries, and reports the cache as cold.
+    fn shrink_cache(&mut self, spec: &KeepsSpec, kept: u32) {
+        let cache = self.cache();
+        cache.entry_count = kept;
+        let was_cold = cache.warm_at.replace((kept + spec.keys).div_ceil(2)).is_some();
+        if !was_cold {
             self.report_impaired(COLD_CACHE);
+        }
+    }
+
+    /// Discards the entries that the cache has lost while it got no requests.
+    fn cool_cache(&mut self, spec: &KeepsSpec, idle_time: Span) {
+        // An idle timeout of zero means that there is none.
+        if spec.idle > Span::ZERO && idle_time > spec.idle {
+            return self.empty_cache();
+        }
+        let Some(cold_after) = &self.service.spec.cold_after else { return };
+        let entry_count = self.cache().entry_count;
+        let lost = coldness::scaled(entry_count.into(), idle_time, cold_after) as u32;
+        if lost > 0 {
+            self.shrink_cache(spec, entry_count - lost);
         }
     }
 
@@ -87,10 +103,7 @@ impl Step<'_> {
         let now = self.out.monotonic();
         let idle_time = now.since(self.cache().accessed_at);
         self.cache().accessed_at = now;
-        // An idle timeout of zero means that there is none.
-        if spec.idle > Span::ZERO && idle_time > spec.idle {
-            self.empty_cache();
-        }
+        self.cool_cache(spec, idle_time);
 
         // Entries past their TTL are stale. They have expired if the cache may not serve them.
         let is_stale = self.cache().is_past_ttl(spec, now);
@@ -138,7 +151,7 @@ impl Step<'_> {
             // Do not report a cache of one or two keys as cold: a single entry makes it half full
             // again.
             if spec.keys > 2 {
-                self.report_cold_cache();
+                self.empty_cache();
             }
         }
 
@@ -149,9 +162,7 @@ impl Step<'_> {
             cache.entry_count = (cache.entry_count + 1).min(spec.keys);
         }
 
-        let is_half_full = cache.entry_count * 2 >= spec.keys;
-        if is_half_full && cache.is_cold {
-            cache.is_cold = false;
+        if cache.warm_at.take_if(|warm_at| cache.entry_count >= *warm_at).is_some() {
             self.report_recovered(COLD_CACHE);
         }
         if self.cache().is_stale {

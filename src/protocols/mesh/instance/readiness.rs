@@ -5,10 +5,11 @@
 //! `withdraw_delay`, it counts its own failures instead, and keeps reporting until the delay ends.
 //!
 //! After an outage, an instance with `slow_start` set admits a growing fraction of user requests.
+//! With `cold_after`, both that ramp-up and the `restore_delay` depend on the length of the outage.
 
 use super::Step;
 use super::state::WorkOrigin;
-use crate::protocols::mesh::Message;
+use crate::protocols::mesh::{Message, coldness};
 use crate::sim::event_and_timer_text::{RAMPING_UP, SELF_UNHEALTHY};
 use crate::sim::rng::mix;
 use crate::sim::{CallId, Instant, Span, SpanRange};
@@ -30,11 +31,17 @@ pub struct Readiness {
     /// When the instance will switch its advertised health to match its latest health check. `None`
     /// if the two already match.
     pub changes_at: Option<Instant>,
+    /// When the advertised health last changed.
+    changed_at: Instant,
     /// Number of consecutive failed user requests.
     pub failed_requests: u32,
+    /// When the first of them failed.
+    failing_since: Instant,
     /// When the instance began gradually admitting more traffic after an outage. `None` if it is
     /// not doing so.
     pub ramp_started_at: Option<Instant>,
+    /// How long that ramp-up takes, or zero if there is none.
+    ramp_length: Span,
 }
 
 impl Readiness {
@@ -43,8 +50,11 @@ impl Readiness {
         is_healthy: true,
         failed_checks: 0,
         changes_at: None,
+        changed_at: Instant::ZERO,
         failed_requests: 0,
+        failing_since: Instant::ZERO,
         ramp_started_at: None,
+        ramp_length: Span::ZERO,
     };
 
     /// Counts the result of a health check, and compares the failures with their threshold.
@@ -99,8 +109,7 @@ impl Step<'_> {
         if should_be_healthy == is_healthy {
             self.state.readiness_mut().changes_at = None;
         } else {
-            let delay = if has_passed { check.restore_delay() } else { check.withdraw_delay() };
-            self.change_health_when_due(should_be_healthy, delay);
+            self.change_health_when_due(should_be_healthy);
         }
 
         if self.state.readiness().is_healthy && self.state.is_serving() {
@@ -116,11 +125,12 @@ impl Step<'_> {
     }
 
     /// Changes the advertised health once a delay has passed. The first call samples the delay.
-    fn change_health_when_due(&mut self, is_healthy: bool, delay: &SpanRange) {
+    fn change_health_when_due(&mut self, is_healthy: bool) {
         let now = self.out.monotonic();
         let due = match self.state.readiness().changes_at {
             Some(due) => due,
-            None => now + self.sample_delay(delay),
+            None if is_healthy => now + self.restore_delay(),
+            None => now + self.sample_delay(self.service.spec.check.withdraw_delay()),
         };
         let readiness = self.state.readiness_mut();
         if now < due {
@@ -128,6 +138,7 @@ impl Step<'_> {
             return;
         }
         readiness.changes_at = None;
+        readiness.changed_at = now;
         readiness.is_healthy = is_healthy;
 
         // With a `withdraw_delay`, the instance records its own health change in the trace.
@@ -139,6 +150,23 @@ impl Step<'_> {
                 self.report_impaired(SELF_UNHEALTHY);
             }
         }
+    }
+
+    /// Chooses how long to wait before advertising health again.
+    fn restore_delay(&mut self) -> Span {
+        let spec = &self.service.spec;
+        let Some(cold_after) = &spec.cold_after else {
+            return self.sample_delay(spec.check.restore_delay());
+        };
+
+        // The instances return in order, spread evenly over the range. Random delays could make a
+        // shorter outage end later than a longer one.
+        let SpanRange(range) = spec.check.restore_delay();
+        let position = self.state.me.index() as u64 + 1 - u64::from(self.service.first);
+        let last_position = u64::from(spec.copies - 1).max(1);
+        let full = range.start().0 + (range.end().0 - range.start().0) * position / last_position;
+        let downtime = self.out.monotonic().since(self.state.readiness().changed_at);
+        Span(coldness::scaled(full, downtime, cold_after))
     }
 
     fn sample_delay(&mut self, SpanRange(range): &SpanRange) -> Span {
@@ -164,21 +192,42 @@ impl Step<'_> {
         if self.service.spec.ramp == Span::ZERO || self.user_call(origin).is_none() {
             return;
         }
-        let readiness = self.state.readiness_mut();
+        let now = self.out.monotonic();
         if !is_served {
+            let readiness = self.state.readiness_mut();
+            if readiness.failed_requests == 0 {
+                readiness.failing_since = now;
+            }
             readiness.failed_requests = readiness.failed_requests.saturating_add(1);
             return;
         }
 
+        let length = self.ramp_length();
+        let readiness = self.state.readiness_mut();
         let ends_outage = readiness.is_in_outage();
         readiness.failed_requests = 0;
-        if ends_outage {
+        if ends_outage && length > Span::ZERO {
             let was_ramping_up = readiness.ramp_started_at.is_some();
-            readiness.ramp_started_at = Some(self.out.monotonic());
+            readiness.ramp_started_at = Some(now);
+            readiness.ramp_length = length;
             if !was_ramping_up {
                 self.report_impaired(RAMPING_UP);
             }
         }
+    }
+
+    /// Returns the length of the current ramp-up or, during an outage, of the one that would follow
+    /// if it ended now.
+    fn ramp_length(&self) -> Span {
+        let readiness = self.state.readiness();
+        if !readiness.is_in_outage() {
+            return readiness.ramp_length;
+        }
+        let spec = &self.service.spec;
+        let Some(cold_after) = &spec.cold_after else { return spec.ramp };
+        let downtime = self.out.monotonic().since(readiness.failing_since);
+        // A brief relapse during a ramp-up must not cut that ramp-up short.
+        Span(coldness::scaled(spec.ramp.0, downtime, cold_after)).max(readiness.ramp_length)
     }
 
     /// Returns whether to admit a request. After an outage, the admitted fraction of user requests
@@ -186,31 +235,34 @@ impl Step<'_> {
     /// original request.
     pub fn admit_during_ramp_up(&mut self, origin: WorkOrigin) -> bool {
         let Some(call) = self.user_call(origin) else { return true };
-        let Span(duration) = self.service.spec.ramp;
-        // The `slow_start` setting is off.
-        if duration == 0 {
+        let Span(length) = self.ramp_length();
+        // An instance that is cooling down tries one request at a time. Otherwise a lucky request
+        // would decide when its outage ends, and so how cold it gets.
+        let is_cooling =
+            self.service.spec.cold_after.is_some() && self.state.readiness().is_in_outage();
+        if length == 0 || (is_cooling && self.state.busy == 0) {
             return true;
         }
 
-        // The admitted fraction is `elapsed / duration`. During an outage, it stays at its minimum.
+        // The admitted fraction is `elapsed / length`. During an outage, it stays at its minimum.
         let readiness = self.state.readiness_mut();
-        let elapsed = if readiness.is_in_outage() {
-            0
-        } else if let Some(started_at) = readiness.ramp_started_at {
-            self.out.monotonic().since(started_at).0
-        } else {
-            return true;
+        let elapsed = match readiness.ramp_started_at {
+            Some(start) if !readiness.is_in_outage() => self.out.monotonic().since(start).0,
+            _ => 0,
         };
-        if elapsed >= duration {
+        if elapsed >= length {
             readiness.ramp_started_at = None;
+            readiness.ramp_length = Span::ZERO;
             self.report_recovered(RAMPING_UP);
             return true;
         }
 
-        // Give the request a pseudo-random point in the ramp-up, and admit it if that point has
-        // passed. In a ramp-up of 30 s, a request whose point is 12 s is admitted after 12 s. One
-        // whose point is within the first second (1/30) is always admitted.
-        let hash = mix(call.key());
-        hash % duration < elapsed.max(duration / INITIAL_ADMISSION_DIVISOR)
+        // Give the request a pseudo-random point in the full ramp-up, and admit it if that point
+        // has passed. In a ramp-up of 30 s, a request whose point is 12 s is admitted after 12 s.
+        // One whose point is within the first second (1/30) is always admitted. A shorter ramp-up
+        // passes the same points, faster.
+        let Span(full) = self.service.spec.ramp;
+        let passed = (u128::from(elapsed) * u128::from(full) / u128::from(length)) as u64;
+        mix(call.key()) % full < passed.max(full / INITIAL_ADMISSION_DIVISOR)
     }
 }

@@ -287,12 +287,15 @@ fn check_health_check(service: &PartSpec) -> Checked {
     check_range(&path("misses"), u32::from(check.misses), 1..=100)
 }
 
-/// Validates the `guards`, `ramp` and `command` settings.
+/// Validates the `guards`, `ramp`, `cold_after` and `command` settings.
 fn check_operational_settings(graph: &MeshSpec, service: &PartSpec) -> Checked {
     for (index, name) in service.guards.iter().enumerate() {
         require_service(graph, &[Field("guards"), Item(index)], name)?;
     }
     check_duration(&[Field("ramp")], service.ramp, Span::ZERO)?;
+    if let Some(range) = &service.cold_after {
+        check_duration(&[Field("cold_after")], *range.0.end(), Span::ZERO)?;
+    }
 
     let Some(command) = &service.command else { return Ok(()) };
     require_service(graph, &[Field("command"), Field("stops")], &command.stops)?;

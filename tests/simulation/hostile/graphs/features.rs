@@ -67,7 +67,7 @@ impl Features<'_> {
         self.case.require(place, format!("replicas: {}, service_time: \"2ms\"", service.replicas));
         self.maybe(place, &["balancer: Random", "balancer: LeastRequest"]);
         self.maybe(place, &["startup: \"300ms\"", "startup: \"2s\""]);
-        self.maybe(place, &["slow_start: \"2s\""]);
+        self.maybe(place, &["slow_start: \"2s\"", "slow_start: \"2s\", cold_after: \"0us..4s\""]);
         self.maybe(place, &["error_rate: 0.001", "kinds: {\"report\": (service_time: \"4ms\")}"]);
         if let Some(workers) = self.limit(self.shape.peak_load(name), self.shape.latency(name)) {
             let queue = self.dice.pick(&[3, 10, 100]);
