@@ -157,6 +157,11 @@ impl Incident {
         self.cascade.get(index).unwrap_or_else(|| &self.recovery[index - self.cascade.len()])
     }
 
+    /// Lists the secondary source's versions of the steps.
+    pub fn retellings(&self) -> impl Iterator<Item = &Retelling> + Clone {
+        self.steps().filter_map(|step| step.told_as.as_ref())
+    }
+
     pub fn step_index(&self, id: &str) -> Option<usize> {
         self.steps().position(|step| step.id == id)
     }

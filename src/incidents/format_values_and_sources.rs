@@ -366,7 +366,13 @@ impl IncidentRun {
         if let Condition::Above(gauge, _) | Condition::Below(gauge, _) = condition {
             return vec![self.describe_gauge(gauge, at)];
         }
-        condition.parts().iter().flat_map(|part| self.describe_gauges(part, at)).collect()
+        let mut readings = Vec::new();
+        for reading in condition.parts().iter().flat_map(|part| self.describe_gauges(part, at)) {
+            if !readings.contains(&reading) {
+                readings.push(reading);
+            }
+        }
+        readings
     }
 
     /// Describes a gauge at a sample: `data centres reachable: 0 of 4`.

@@ -11,6 +11,7 @@
 //! CONTRIBUTING.md says how to add a built-in incident.
 
 pub mod builtin_summaries;
+mod cause_tree;
 mod compare_with_sources;
 mod failing_part;
 mod format;
@@ -31,6 +32,7 @@ mod what_if_text;
 
 use std::sync::OnceLock;
 
+pub use cause_tree::{Branch, BranchKind};
 pub use failing_part::failing_part;
 pub use format::{
     Case, Class, Element, Fate, Incident, Indicator, Repair, Role, Statistic, Step, Test, Tone,
@@ -38,8 +40,8 @@ pub use format::{
 pub use measure_gauges::{IncidentRun, Occurrence};
 #[cfg(feature = "terminal")]
 pub use playhead::reading_us;
-pub use playhead::{Line, Playhead, TRIP_US};
-pub use repair::Obstacle;
+pub use playhead::{Line, Playhead, TRIP_US, Telling};
+pub use repair::{Obstacle, RepairHistory};
 pub use what_if_run::Rerun;
 
 use crate::lab::parse::source_map::Step::{Field, Item};

@@ -10,9 +10,7 @@
 //! extra_sentences      0        1        2        0          1         0
 //! ```
 //!
-//! The file's sentences describe only the baseline, which is the run without changes. The parameter
-//! `is_narrated` says whether to use them. If it is false, the story has no extra sentences, and
-//! shows only the title of each step that the baseline has too.
+//! After the day, the story may compare its steps with another author's account, and then ends.
 
 use super::{IncidentRun, Occurrence};
 
@@ -28,6 +26,24 @@ const JITTER: usize = 2;
 /// Returns the time to read a text, in microseconds: one second, plus 0.28 s for each word.
 pub fn reading_us(text: &str) -> u64 {
     1_000_000 + 280_000 * text.split_whitespace().count() as u64
+}
+
+/// Which parts the story of a run has.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Telling {
+    /// Whether to use the file's sentences, which describe only the baseline: the run without
+    /// changes. Otherwise there is no tour, and only the title of each step is shown.
+    pub is_narrated: bool,
+    /// Whether the comparison with another account follows the day.
+    pub compares_account: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd)]
+enum Part {
+    #[default]
+    Day,
+    Comparison,
+    End,
 }
 
 /// What the story says at one moment.
@@ -46,6 +62,7 @@ pub enum Line {
 /// The position of a sentence in the story. The fields are compared in order.
 #[derive(PartialEq, Eq, PartialOrd)]
 struct SentencePosition {
+    part: Part,
     steps_told: usize,
     extra_sentences: usize,
 }
@@ -59,6 +76,7 @@ pub struct Playhead {
     pub steps_told: usize,
     /// How many sentences have followed the latest step, or the opening.
     extra_sentences: usize,
+    part: Part,
     /// Whether the story is still at its opening or its tour.
     is_opening: bool,
     /// How much longer the story stays at this stop.
@@ -68,7 +86,7 @@ pub struct Playhead {
 }
 
 /// Lists the stops after the opening, one for each sentence.
-fn stops(run: &IncidentRun, is_narrated: bool) -> Vec<Playhead> {
+fn stops(run: &IncidentRun, telling: Telling) -> Vec<Playhead> {
     let incident = run.incident;
     let mut stops = Vec::new();
     for extra_sentences in 1..=incident.tour.len() {
@@ -91,8 +109,17 @@ fn stops(run: &IncidentRun, is_narrated: bool) -> Vec<Playhead> {
         }
     }
 
-    if !is_narrated {
+    if !telling.is_narrated {
         stops.retain(|stop| stop.extra_sentences == 0);
+    }
+
+    if run.is_over() {
+        let at = incident.last_sample();
+        let after_day = Playhead { at, steps_told: timeline.len(), ..Playhead::default() };
+        if telling.compares_account {
+            stops.push(Playhead { part: Part::Comparison, ..after_day });
+        }
+        stops.push(Playhead { part: Part::End, ..after_day });
     }
     stops
 }
@@ -117,23 +144,24 @@ impl Playhead {
 
     /// Goes to a sample, with all its steps told.
     pub fn at(run: &IncidentRun, at: usize) -> Playhead {
-        let is_narrated = true;
-        let latest_stop = stops(run, is_narrated).into_iter().rfind(|stop| stop.at <= at);
+        let telling = Telling { is_narrated: true, compares_account: false };
+        let latest_stop = stops(run, telling).into_iter().rfind(|stop| stop.at <= at);
         Playhead { at, is_opening: false, ..latest_stop.unwrap_or_default() }
     }
 
     /// Returns a key that orders the story's sentences.
     const fn position(self) -> SentencePosition {
-        SentencePosition { steps_told: self.steps_told, extra_sentences: self.extra_sentences }
+        let Playhead { part, steps_told, extra_sentences, .. } = self;
+        SentencePosition { part, steps_told, extra_sentences }
     }
 
-    pub fn next(self, run: &IncidentRun, is_narrated: bool) -> Option<Playhead> {
-        stops(run, is_narrated).into_iter().find(|stop| stop.position() > self.position())
+    pub fn next(self, run: &IncidentRun, telling: Telling) -> Option<Playhead> {
+        stops(run, telling).into_iter().find(|stop| stop.position() > self.position())
     }
 
     /// Returns the stop before this position, unless that is the opening.
-    pub fn previous(self, run: &IncidentRun, is_narrated: bool) -> Option<Playhead> {
-        stops(run, is_narrated).into_iter().rfind(|stop| self.has_passed(*stop))
+    pub fn previous(self, run: &IncidentRun, telling: Telling) -> Option<Playhead> {
+        stops(run, telling).into_iter().rfind(|stop| self.has_passed(*stop))
     }
 
     /// Returns whether the story is at a later sentence than `stop`, or has played on from it.
@@ -147,14 +175,17 @@ impl Playhead {
         has_played_on || has_left_tour
     }
 
-    pub fn is_over(self, run: &IncidentRun, is_narrated: bool) -> bool {
-        self.at >= run.incident.last_sample()
-            && self.wait_us == 0
-            && self.next(run, is_narrated).is_none()
+    pub fn is_at_comparison(self) -> bool {
+        self.part == Part::Comparison
     }
 
-    pub fn line(self, run: &IncidentRun, is_narrated: bool) -> Line {
-        let extra_index = if is_narrated { self.extra_sentences.checked_sub(1) } else { None };
+    pub fn is_over(self) -> bool {
+        self.part == Part::End
+    }
+
+    pub fn line(self, run: &IncidentRun, telling: Telling) -> Line {
+        let extra_index =
+            if telling.is_narrated { self.extra_sentences.checked_sub(1) } else { None };
         if self.is_opening {
             return extra_index.map_or(Line::Opening, Line::Tour);
         }
@@ -174,7 +205,7 @@ impl Playhead {
     /// Plays for `micros` of real time: finishes the pause at the current stop, then advances
     /// through the samples, and pauses again on reaching the next stop. Never passes the end of
     /// what `run` has simulated.
-    pub fn play(&mut self, run: &IncidentRun, is_narrated: bool, micros: u64) {
+    pub fn play(&mut self, run: &IncidentRun, telling: Telling, micros: u64) {
         let waited = micros.min(self.wait_us);
         self.wait_us -= waited;
         if self.wait_us > 0 {
@@ -182,8 +213,8 @@ impl Playhead {
         }
 
         let latest_stop =
-            stops(run, is_narrated).into_iter().rfind(|stop| stop.position() <= self.position());
-        let next_stop = self.next(run, is_narrated);
+            stops(run, telling).into_iter().rfind(|stop| stop.position() <= self.position());
+        let next_stop = self.next(run, telling);
         let from = latest_stop.map_or(0, |stop| stop.at);
         let to = next_stop.map_or(run.incident.last_sample(), |stop| stop.at);
         let sample_us = sample_duration_us(from, to);
@@ -198,8 +229,20 @@ impl Playhead {
         if let Some(stop) = next_stop
             && stop.at <= self.at
         {
-            let text = run.sentence(stop.line(run, is_narrated), is_narrated).unwrap_or_default();
-            *self = Playhead { at: self.at, wait_us: reading_us(text), ..stop };
+            *self = Playhead { at: self.at, wait_us: stop.pause_us(run, telling), ..stop };
+        }
+    }
+
+    /// Returns how long the story stays at this stop while it plays.
+    fn pause_us(self, run: &IncidentRun, telling: Telling) -> u64 {
+        match self.part {
+            Part::Day => {
+                reading_us(run.sentence(self.line(run, telling), telling).unwrap_or_default())
+            }
+            Part::Comparison => {
+                run.incident.retellings().map(|retelling| reading_us(&retelling.but)).sum()
+            }
+            Part::End => 0,
         }
     }
 }
@@ -208,21 +251,26 @@ impl IncidentRun {
     /// Returns the story's sentence for a step. The longer texts (`tells` and `details`) describe
     /// the baseline, unless the step occurs only in what-ifs. The title (`says`) is true in any
     /// run.
-    fn step_sentence(&self, step: usize, is_narrated: bool) -> &'static str {
+    fn step_sentence(&self, step: usize, telling: Telling) -> &'static str {
         let step = self.incident.step(step);
-        if is_narrated || step.only_in_what_ifs {
+        if telling.is_narrated || step.only_in_what_ifs {
             step.tells.as_ref().unwrap_or(&step.details)
         } else {
             &step.says
         }
     }
 
+    /// Returns whether a line tells of a step that is no longer true at the latest sample.
+    pub fn is_outdated(&self, line: Line) -> bool {
+        matches!(line, Line::Step(step) if !self.holds_now(&self.incident.step(step).when))
+    }
+
     /// Returns the text of a line, or `None` for the opening, whose text the caller must supply.
-    pub fn sentence(&self, line: Line, is_narrated: bool) -> Option<&'static str> {
+    pub fn sentence(&self, line: Line, telling: Telling) -> Option<&'static str> {
         match line {
             Line::Opening => None,
             Line::Tour(stop) => Some(&self.incident.tour[stop].says),
-            Line::Step(step) => Some(self.step_sentence(step, is_narrated)),
+            Line::Step(step) => Some(self.step_sentence(step, telling)),
             Line::Meanwhile(_, text) => Some(text),
         }
     }

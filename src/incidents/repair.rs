@@ -132,20 +132,28 @@ impl IncidentRun {
     }
 }
 
+/// How a scenario was made from an incident's own: first by what-ifs, and then by repairs.
+pub struct RepairHistory {
+    pub what_ifs: Vec<usize>,
+    /// Each repair with its time. Never empty.
+    pub repairs: Vec<(&'static Repair, Instant)>,
+}
+
 impl super::Incident {
-    /// Lists the repairs that turn this incident's scenario into `scenario`, with their times. The
-    /// list is empty if anything else differs.
-    pub fn repairs_in(&'static self, scenario: &Scenario) -> Vec<(&'static Repair, Instant)> {
-        let mut made = Vec::new();
-        let mut rebuilt = self.scenario().clone();
+    /// Finds the repairs in `scenario`. Returns `None` if it has none, or has changes that are
+    /// neither repairs nor what-ifs.
+    pub fn repairs_in(&'static self, scenario: &Scenario) -> Option<RepairHistory> {
+        let what_ifs = self.what_ifs_in(scenario);
+        let mut rebuilt = self.scenario_with(&what_ifs).ok()?;
+        let mut repairs = Vec::new();
         for repair in &self.repairs {
             if let Some(at) = repair.time_in(scenario)
                 && let Some(changed) = repair.apply(&rebuilt, at)
             {
                 rebuilt = changed;
-                made.push((repair, at));
+                repairs.push((repair, at));
             }
         }
-        if rebuilt == *scenario { made } else { Vec::new() }
+        (rebuilt == *scenario && !repairs.is_empty()).then_some(RepairHistory { what_ifs, repairs })
     }
 }

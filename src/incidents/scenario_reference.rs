@@ -100,17 +100,19 @@ fn with_what_ifs(pinned: &str, what_ifs: &[String], path: &[Step]) -> Result<Sce
     let incident = incidents::find(name)
         .ok_or_else(|| unknown_name_error(path, name, "a built-in incident", incidents::names()))?;
     let indices = incident.what_ifs_named(what_ifs, path)?;
-    if release.is_none() {
+    let Some(release) = release else {
         return incident
             .scenario_with(&indices)
             .map_err(|error| Problem::at(path, error.wording.message, error.wording.expected));
-    }
+    };
 
-    // The name is pinned, so apply today's what-ifs to the earlier release's scenario.
+    // The name is pinned, so apply the what-ifs to the earlier release's scenario.
     let mut scenario = built_in(pinned, path)?;
     for index in indices {
         let what_if = &incident.what_ifs[index];
-        let Some(changed) = with_applicable_settings(&scenario, &what_if.set) else {
+        let settings = revisions::former_what_if(name, &what_if.name, release);
+        let Some(changed) = with_applicable_settings(&scenario, settings.unwrap_or(&what_if.set))
+        else {
             let message = format!("the what-if `{}` does not fit `{pinned}`", what_if.name);
             return Err(Problem::at(path, message, "a later release"));
         };

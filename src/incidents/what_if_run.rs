@@ -121,14 +121,18 @@ impl Incident {
             return Some(Vec::new());
         }
 
-        // A what-if has been applied if applying it again changes nothing.
-        let is_applied = |index: &usize| {
+        let applied = self.what_ifs_in(scenario);
+        let rebuilt = self.scenario_with(&applied).ok()?;
+        (rebuilt == *scenario).then_some(applied)
+    }
+
+    /// Returns the indices of the what-ifs whose settings `scenario` has, whatever else differs.
+    pub(super) fn what_ifs_in(&self, scenario: &Scenario) -> Vec<usize> {
+        let changes_nothing = |index: &usize| {
             overrides::set(scenario, &self.what_ifs[*index].set)
                 .is_ok_and(|reapplied| reapplied == *scenario)
         };
-        let applied: Vec<usize> = (0..self.what_ifs.len()).filter(is_applied).collect();
-        let rebuilt = self.scenario_with(&applied).ok()?;
-        (rebuilt == *scenario).then_some(applied)
+        (0..self.what_ifs.len()).filter(changes_nothing).collect()
     }
 
     /// Lists every single what-if and every combination of them that the file defines, each as a

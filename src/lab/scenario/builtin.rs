@@ -233,6 +233,7 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
 /// replaced first. Old replays, files and `--set` paths may refer to them. A test fails if a
 /// released version is missing.
 pub const FORMER: &[(&str, &str)] = scenarios![
+    "former/5ce52f9c" / "facebook-2021",
     "former/5ce52f9c" / "gossip-s7-lie-signed",
     "former/3807767d" / "raft-s7-retry-budget",
     "former/0024192f" / "facebook-2021",

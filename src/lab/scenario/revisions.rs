@@ -20,15 +20,40 @@ struct Release {
 /// All releases, newest first.
 const RELEASES: [Release; 9] = [
     Release { version: "0.9.0", replaced_since: 0 },
-    Release { version: "0.8.0", replaced_since: 1 },
-    Release { version: "0.7.0", replaced_since: 1 },
-    Release { version: "0.6.0", replaced_since: 1 },
-    Release { version: "0.5.0", replaced_since: 1 },
-    Release { version: "0.4.0", replaced_since: 2 },
-    Release { version: "0.3.0", replaced_since: 3 },
-    Release { version: "0.2.0", replaced_since: 16 },
-    Release { version: "0.1.0", replaced_since: 17 },
+    Release { version: "0.8.0", replaced_since: 2 },
+    Release { version: "0.7.0", replaced_since: 2 },
+    Release { version: "0.6.0", replaced_since: 2 },
+    Release { version: "0.5.0", replaced_since: 2 },
+    Release { version: "0.4.0", replaced_since: 3 },
+    Release { version: "0.3.0", replaced_since: 4 },
+    Release { version: "0.2.0", replaced_since: 17 },
+    Release { version: "0.1.0", replaced_since: 18 },
 ];
+
+/// The incident, name and settings of each what-if that 0.9.0 changed along with its scenario.
+const WHAT_IFS_BEFORE_0_9: [(&str, &str, &str); 2] = [
+    (
+        "facebook-2021",
+        "routers undo it",
+        "capacity-tool.command.confirm = 10s, dns.health_check.restore_delay = 0s..1s, \
+         hold-down.health_check.restore_delay = 0s..0s, edge.slow_start = 2s",
+    ),
+    (
+        "facebook-2021",
+        "out-of-band works",
+        "out-of-band.health_check.depends_on = [], dns.health_check.restore_delay = 0s..1s, \
+         hold-down.health_check.restore_delay = 0s..0s, edge.slow_start = 2s",
+    ),
+];
+
+/// Returns the settings that a what-if had in a release, if they have changed since.
+pub(crate) fn former_what_if(incident: &str, what_if: &str, release: &str) -> Option<&'static str> {
+    let is_before_0_9 =
+        releases().skip_while(|known| *known != "0.8.0").any(|known| known == release);
+    let (.., settings) =
+        WHAT_IFS_BEFORE_0_9.iter().find(|(of, name, _)| (*of, *name) == (incident, what_if))?;
+    is_before_0_9.then_some(settings)
+}
 
 /// Lists the releases to which a name can be pinned.
 pub(crate) fn releases() -> impl Iterator<Item = &'static str> {
@@ -148,6 +173,13 @@ mod tests {
     }
 
     #[test]
+    fn a_pinned_what_if_has_the_settings_of_its_release() {
+        let settings = |release| former_what_if("facebook-2021", "out-of-band works", release);
+        assert!(settings("0.4.0").is_some_and(|set| set.contains("edge.slow_start")));
+        assert_eq!((settings("0.8.0"), settings("0.9.0")), (settings("0.4.0"), None));
+    }
+
+    #[test]
     fn only_references_to_changed_scenarios_are_pinned() {
         let text = r#"(a: Named("steady"), b: Named( "pbft-steady" ), c: "Named(\"pbft-steady\")",
             // Named("pbft-steady")
@@ -157,7 +189,7 @@ mod tests {
             .replace("“facebook-2021”", "“facebook-2021@0.2.0”");
         assert_eq!(pin(text, "0.2.0"), expected);
         let releases = |text| pinned_versions(text).iter().map(|it| it.release).collect::<Vec<_>>();
-        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.9.0", "0.3.0", "0.1.0"]);
+        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.9.0", "0.8.0", "0.3.0", "0.1.0"]);
         assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.9.0", "0.2.0"]);
         assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.9.0", "0.4.0"]);
         assert!(releases(r#"Named("steady")"#).is_empty());

@@ -207,6 +207,10 @@ fn offer_to_incident(state: &mut State, command: Command) -> bool {
             }
             true
         }
+        incident::Handled::ChoseWhatIfs(what_ifs) => {
+            controllers::what_if::open_incident_what_if(state, &what_ifs);
+            true
+        }
     }
 }
 
@@ -341,6 +345,9 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
 
     controllers::navigate_talk::pause_if_reached(state);
     controllers::try_fix::open_wanted_fix(state);
+    if !state.has_overlay() && state.lab.as_deref().is_some_and(Lab::is_share_due) {
+        update(state, Action::Share);
+    }
 }
 
 /// Stops a running search for a fix. If it has tested every candidate, it is paused and keeps its

@@ -34,9 +34,11 @@ const GAP: u16 = 3;
 /// The largest block letters are used only if this many rows are spare.
 const ROWS_FOR_HUGE_LETTERS: u16 = 24;
 
-/// Draws the top row: the title and a note on the left, and the speed and the time on the right.
+/// Draws the top row: the title and a note on the left, and the speed and the time on the right. The
+/// `headline` of a page without a banner goes before the speed.
 pub(super) fn draw_header(
     view: &View<'_>,
+    headline: Option<Row<'_>>,
     speed: &str,
     theme: &Theme,
     area: Rect,
@@ -44,7 +46,8 @@ pub(super) fn draw_header(
 ) {
     let incident = view.incident;
     let clock = format!("{} UTC", incident.clock.label_at(view.measurements.current_sample()));
-    let room = usize::from(area.width).saturating_sub(clock.width() + 2);
+    let mut right = headline.unwrap_or_else(|| Row::new(theme));
+    let room = usize::from(area.width).saturating_sub(right.width() + clock.width() + 2);
 
     // Reserve room for the shortest note. If the row is too narrow, drop the speed first, and then
     // clip the title.
@@ -60,9 +63,21 @@ pub(super) fn draw_header(
     }
     left.draw(Rect { width: room as u16, ..area }, buf);
 
-    let right =
-        Row::new(theme).say(StyleRole::Accent, format!("{speed}  ")).say(StyleRole::Title, clock);
+    right.add(StyleRole::Accent, format!("{speed}  "));
+    right.add(StyleRole::Title, clock);
     right.draw_right(area, 0, buf);
+}
+
+fn current_headline(view: &View<'_>) -> (StyleRole, String) {
+    let run = &view.measurements;
+    let case = run.case(&view.incident.headlines).expect("there is a default headline");
+    (tone_style(case.tone), run.fill_template(&case.says).to_uppercase())
+}
+
+/// Lays out the headline in plain text, with a gap after it.
+pub(super) fn plain_headline<'a>(view: &View<'_>, theme: &'a Theme) -> Row<'a> {
+    let (style, text) = current_headline(view);
+    Row::new(theme).say(style, format!("{text}   "))
 }
 
 /// The banner of an incident: its current headline, the clock and the status indicators. The
@@ -91,14 +106,12 @@ impl<'a> Banner<'a> {
         }
 
         let run = &view.measurements;
-        let case = run.case(&view.incident.headlines).expect("there is a default headline");
-        let text = run.fill_template(&case.says).to_uppercase();
-        let style = tone_style(case.tone);
+        let (style, text) = current_headline(view);
         let font_has_text =
             !theme.ascii && text.chars().all(|c| c.is_ascii_alphanumeric() || " -".contains(c));
         let size = if font_has_text { largest_size(run, width, spare_rows) } else { None };
         let Some(size) = size else {
-            let headline = Row::new(theme).say(style, format!("{text}   "));
+            let headline = plain_headline(view, theme);
             return Banner::without_block_letters(indicator_rows(view, theme, &headline, width));
         };
 

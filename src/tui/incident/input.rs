@@ -27,6 +27,8 @@ pub(in crate::tui) enum Handled {
     No,
     /// The incident view handled the action, and may have a message for the user.
     Yes(Option<String>),
+    /// The caller should open the run with the what-ifs of these indices.
+    ChoseWhatIfs(Vec<usize>),
 }
 
 impl Handled {
@@ -42,12 +44,13 @@ pub(in crate::tui) const BEHIND: &str =
 
 /// Returns whether an action needs the run itself, and not only its stored measurements.
 const fn needs_session(action: Action) -> bool {
-    use Action::{Class, Heal, HealAll, Inject, Share, Switches};
-    matches!(action, Class(_) | Inject(..) | Heal | HealAll | Share | Switches)
+    use Action::{Class, Heal, HealAll, Inject, Switches};
+    matches!(action, Class(_) | Inject(..) | Heal | HealAll | Switches)
 }
 
 /// What the view shows at the moment of an action.
 struct Snapshot {
+    page: Page,
     /// The indices of the listed steps (the outage's events), in chronological order.
     steps: Vec<usize>,
     selected_step: Option<usize>,
@@ -60,12 +63,15 @@ impl Snapshot {
     fn of(view: &View<'_>, theme: &Theme, (width, height): (u16, u16)) -> Snapshot {
         // The page has a margin of one column on each side, and three rows are not available to it.
         let rows = text_pages::rows(view, theme, width.saturating_sub(2)).len();
-        let visible_rows = usize::from(height.saturating_sub(3));
+        // A page that just fits needs no hint about scrolling, which leaves it one more row.
+        let fits = rows <= usize::from(height.saturating_sub(2));
+        let visible_rows = if fits { rows } else { usize::from(height.saturating_sub(3)) };
         Snapshot {
+            page: view.page,
             steps: view.visible_steps(),
             selected_step: view.selected(),
             hidden_rows: rows.saturating_sub(visible_rows),
-            is_over: view.measurements.is_over(),
+            is_over: view.is_over(),
         }
     }
 }
@@ -77,14 +83,26 @@ pub(in crate::tui) fn handle_action(
     size: (u16, u16),
     action: Action,
 ) -> Handled {
+    if let Some(player) = lab.incident.shown_mut() {
+        player.is_share_pending = false;
+    }
     let Some(player) = shown_player(lab) else { return Handled::No };
     let snapshot = Snapshot::of(&View::of(player, lab), theme, size);
 
-    if action == Action::Open && lab.is_telling_story() {
-        return Handled::Yes(continue_story(lab));
+    // A clicker sends the paging keys. They work even if a step is selected, as Enter explains that.
+    let is_page_closed = matches!(player.page, Page::Cascade | Page::Chart);
+    let has_story = lab.user_controls_time() && is_page_closed;
+    match action {
+        Action::Open if lab.is_telling_story() => return continue_story(lab, &snapshot),
+        Action::Page(Arrow::Down) if has_story => return continue_story(lab, &snapshot),
+        Action::Page(Arrow::Up) if has_story && player.scroll == 0 => {
+            start_seek(lab, SeekTarget::PreviousStep);
+            return Handled::Yes(None);
+        }
+        _ => {}
     }
     if player.page == Page::WhatIfs && is_menu_action(action) {
-        return Handled::Yes(handle_menu_action(lab, action));
+        return handle_menu_action(lab, action);
     }
     if let Some(reason) = refusal(lab, player, &snapshot, action) {
         return Handled::with_message(reason);
@@ -113,9 +131,6 @@ fn refusal(
         Action::Compare | Action::Remedy if player.incident.what_ifs.is_empty() => {
             Some("This outage has no what-ifs.")
         }
-        Action::Class(_) if player.compares_what_ifs() => {
-            Some("Go back to the baseline to inject a fault.")
-        }
         _ => None,
     }
 }
@@ -133,20 +148,14 @@ fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Han
         Action::Details => toggle_page(lab, Page::Sources),
         Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
 
-        // `Back` undoes one thing at a time: the open page, then the what-if, then the selection.
-        Action::Back if !matches!(player.page, Page::Cascade | Page::Summary) => {
-            player.open(Page::Cascade);
-        }
-        Action::Back if player.compares_what_ifs() => {
-            player.compare(Vec::new());
-            start_seek(lab, SeekTarget::Sample(lab.shown_sample()));
-        }
+        // `Back` undoes one thing at a time: the open page, then the selection.
+        Action::Back if player.page != Page::Cascade => player.open(Page::Cascade),
         Action::Back if user_controls_time && player.selected.is_some() => player.selected = None,
 
         Action::Page(direction @ (Arrow::Up | Arrow::Down)) => {
             scroll_page(player, snapshot, direction, PAGE_ROWS);
         }
-        Action::Move(direction @ (Arrow::Up | Arrow::Down)) => match player.page {
+        Action::Move(direction @ (Arrow::Up | Arrow::Down)) => match snapshot.page {
             Page::ExternalAccount | Page::Sources => scroll_page(player, snapshot, direction, 1),
             _ => move_selection(player, snapshot, direction),
         },
@@ -174,6 +183,16 @@ fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) ->
         }
         // The lab will make one of the incident's repairs, so skip the catch-up below.
         Action::Heal | Action::HealAll if lab.heals_by_repair() => Handled::No,
+        Action::Share => {
+            lab.running = false;
+            if lab.catch_up_with_story() {
+                return Handled::No;
+            }
+            if let Some(player) = lab.incident.shown_mut() {
+                player.is_share_pending = true;
+            }
+            Handled::Yes(None)
+        }
         _ if needs_session(action) => {
             let has_caught_up = lab.catch_up_with_story();
             if has_caught_up { Handled::No } else { Handled::with_message(BEHIND) }
@@ -182,22 +201,20 @@ fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) ->
     }
 }
 
-/// Goes to the story's next sentence, or says that there is none.
-fn continue_story(lab: &mut Lab) -> Option<String> {
-    let player = lab.incident.shown()?;
-    if player.page != Page::Summary {
-        start_seek(lab, SeekTarget::NextStep);
-        return None;
-    }
-
-    let offer = if player.incident.retold_by.is_some() && player.is_baseline(lab.session()) {
-        "o to compare the classes"
-    } else if player.incident.what_ifs.is_empty() {
-        "r to restart"
+/// Goes to the story's next stop, or says that there is none. A stop that is too long for the screen
+/// is scrolled to its end first.
+fn continue_story(lab: &mut Lab, snapshot: &Snapshot) -> Handled {
+    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
+    if player.scroll < snapshot.hidden_rows {
+        scroll_page(player, snapshot, Arrow::Down, PAGE_ROWS);
+    } else if snapshot.page == Page::Summary {
+        let has_what_ifs = !player.incident.what_ifs.is_empty();
+        let offer = if has_what_ifs { "= for a what-if" } else { "r to restart" };
+        return Handled::with_message(&format!("This is the end of the story. Press {offer}."));
     } else {
-        "= for a what-if"
-    };
-    Some(format!("This is the end of the story. Press {offer}."))
+        start_seek(lab, SeekTarget::NextStep);
+    }
+    Handled::Yes(None)
 }
 
 /// Opens a page of the incident view, or closes it if it is already open. Outside lessons and
@@ -232,10 +249,10 @@ const fn is_menu_action(action: Action) -> bool {
     )
 }
 
-/// Handles an action in the menu of what-ifs. Returns a message for the user, if there is one.
-fn handle_menu_action(lab: &mut Lab, action: Action) -> Option<String> {
-    let player = lab.incident.shown_mut()?;
-    let WhatIfMenu { cursor, ticked } = &mut player.menu;
+/// Handles an action in the menu of what-ifs.
+fn handle_menu_action(lab: &mut Lab, action: Action) -> Handled {
+    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
+    let WhatIfMenu { cursor, ticked, .. } = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
         Action::Move(Arrow::Up) => *cursor = cursor.saturating_sub(1),
@@ -247,10 +264,10 @@ fn handle_menu_action(lab: &mut Lab, action: Action) -> Option<String> {
                 toggle_tick(ticked, index);
             }
         }
-        Action::Open => return run_chosen_what_ifs(lab),
+        Action::Open => return Handled::ChoseWhatIfs(chosen_what_ifs(&player.menu)),
         _ => {}
     }
-    None
+    Handled::Yes(None)
 }
 
 fn toggle_tick(ticked: &mut BTreeSet<usize>, index: usize) {
@@ -261,33 +278,11 @@ fn toggle_tick(ticked: &mut BTreeSet<usize>, index: usize) {
     }
 }
 
-/// Shows the run with the what-ifs that the user has chosen, or says why it cannot.
-fn run_chosen_what_ifs(lab: &mut Lab) -> Option<String> {
-    let player = lab.incident.shown_mut()?;
-    let chosen = chosen_what_ifs(player);
-    if let Err(error) = player.incident.scenario_with(&chosen) {
-        return Some(format!("These cannot be combined: {error}"));
-    }
-
-    // The menu shows a what-if's result only once the user has run it alone.
-    if let [only] = chosen[..] {
-        player.revealed.insert(only);
-    }
-    player.compare(chosen);
-    if lab.user_controls_time() {
-        start_seek(lab, SeekTarget::Opening);
-        lab.running = true;
-    }
-    None
-}
-
 /// Lists the ticked what-ifs. Adds the one under the cursor if the ticks alone would choose nothing
-/// new: if there are none, or if they are those of the current run.
-fn chosen_what_ifs(player: &IncidentPlayer) -> Vec<usize> {
-    let WhatIfMenu { cursor, ticked } = &player.menu;
-    let applied = player.applied_what_ifs().unwrap_or_default();
+/// new: if there are none, or if they are those that the run was opened with.
+fn chosen_what_ifs(WhatIfMenu { cursor, ticked, given, .. }: &WhatIfMenu) -> Vec<usize> {
     let mut chosen = ticked.clone();
-    if ticked.is_empty() || ticked.iter().eq(applied) {
+    if ticked.is_empty() || ticked == given {
         chosen.insert(*cursor);
     }
     chosen.into_iter().collect()

@@ -6,8 +6,9 @@
 //! does the background work; `input` handles keys; the other files draw.
 
 mod banner;
+mod cascade_tree;
 mod chart;
-mod classes;
+mod conclusions;
 mod failure_cascade;
 mod input;
 mod map;
@@ -18,7 +19,7 @@ mod text_pages;
 mod user_faults;
 
 pub(super) use chart::draw_history;
-pub(super) use classes::draw_cascade;
+pub(super) use conclusions::draw_cascade;
 pub(super) use input::{BEHIND, Handled, go_to, handle_action};
 pub(super) use map::Map;
 pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown, progress};

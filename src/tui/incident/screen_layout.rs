@@ -59,6 +59,7 @@ pub(super) struct View<'a> {
     pub incident: &'static Incident,
     pub player: &'a IncidentPlayer,
     pub lab: &'a Lab,
+    pub page: Page,
     /// The measurements of the run on screen, up to the playback position.
     pub measurements: IncidentRun,
     /// Set if the run on screen differs from the real incident.
@@ -87,13 +88,10 @@ impl Baseline {
 
 /// Describes how the run on screen differs from the real incident, if it does.
 fn describe_change(player: &IncidentPlayer, session: &Session) -> Option<String> {
-    // The rerun of a what-if does not include the user's commands.
-    if player.compares_what_ifs() || session.commands().is_empty() {
-        return player.settings();
-    }
     match player.settings() {
-        Some(repairs) if player.repairs.is_some() => Some(format!("your changes, {repairs}")),
-        _ => Some("your changes".to_owned()),
+        settings if session.commands().is_empty() => settings,
+        Some(settings) => Some(format!("your changes, {settings}")),
+        None => Some("your changes".to_owned()),
     }
 }
 
@@ -121,8 +119,7 @@ impl<'a> View<'a> {
             baseline = Some(Baseline { change, run: actual_run.until(now) });
         }
 
-        let user_faults =
-            if player.compares_what_ifs() { Vec::new() } else { user_faults::list(lab) };
+        let user_faults = user_faults::list(lab);
         // The story reveals steps one at a time. Otherwise, every step that has occurred is shown.
         let is_story = lab.user_controls_time() && user_faults.is_empty();
         let steps_told = if is_story { player.playhead.steps_told } else { usize::MAX };
@@ -130,6 +127,7 @@ impl<'a> View<'a> {
             incident,
             player,
             lab,
+            page: lab.incident_page(player),
             measurements: known_run.told_up_to(steps_told).until(now),
             baseline,
             user_faults,
@@ -142,6 +140,11 @@ impl<'a> View<'a> {
     /// the real incident.
     pub const fn is_what_if(&self) -> bool {
         self.baseline.is_some()
+    }
+
+    /// Returns whether there is nothing left to play.
+    pub fn is_over(&self) -> bool {
+        self.measurements.is_over() && !self.player.playhead.is_at_comparison()
     }
 
     /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
@@ -257,8 +260,6 @@ pub(in crate::tui) fn draw(
 
     let area = area.inner(Margin::new(1, 0));
     let (header, below_header) = split_top(area, 1);
-    banner::draw_header(&view, &controls.time, theme, header, buf);
-
     let text_page = text_pages::rows(&view, theme, area.width);
     let shows_text_page = !text_page.is_empty();
     let footer = footer(&view, controls, theme, area.width);
@@ -273,10 +274,12 @@ pub(in crate::tui) fn draw(
     let (body, bottom) = split_bottom(below_header, bottom_rows.len() as u16);
     draw_rows(&bottom_rows, bottom, buf);
 
+    let mut has_banner = true;
     if shows_text_page {
         draw_text_page(&text_page, player, controls, body, &mut Canvas { buf, theme, area });
     } else if story_page::is_shown(&view, below_header) {
-        story_page::draw(&view, theme, below_header.height.saturating_sub(key_rows), body, buf);
+        let height = below_header.height.saturating_sub(key_rows);
+        has_banner = story_page::draw(&view, theme, height, body, buf);
     } else {
         // Size the banner as if the bottom of the screen always took `reserved` rows. The banner
         // then keeps its size when a talk's caption or a notice changes length.
@@ -284,6 +287,8 @@ pub(in crate::tui) fn draw(
         let steady_height = below_header.height.saturating_sub(reserved);
         Layout { view: &view, theme, width: body.width }.draw(steady_height, body, buf);
     }
+    let headline = (!has_banner).then(|| banner::plain_headline(&view, theme));
+    banner::draw_header(&view, headline, &controls.time, theme, header, buf);
     true
 }
 
@@ -328,6 +333,9 @@ fn footer<'a>(
     let message = match &controls.said {
         Some(notice) if !notice.is_empty() => Some(notice.clone()),
         _ if view.player.pending_seek.is_some() => Some("Simulating…".to_owned()),
+        _ if view.player.is_share_pending => {
+            Some("Simulating up to this minute, to share it…".to_owned())
+        }
         _ => closing_offer(view, controls),
     };
     let mut rows = match message {
@@ -345,20 +353,13 @@ fn footer<'a>(
 /// Says what there is to do on the last page of a story that the user plays.
 fn closing_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
     let what_if_key = controls.keymap.key(Action::Compare);
-    let account_key = controls.keymap.key(Action::Observe);
-    let is_last_page = view.player.page == Page::Summary && view.lab.user_controls_time();
     let has_keys = !controls.keys.is_empty() && !what_if_key.is_empty();
-    if !is_last_page || !has_keys || view.incident.what_ifs.is_empty() {
+    if view.page != Page::Summary || !has_keys || view.incident.what_ifs.is_empty() {
         return None;
     }
 
     Some(if view.is_what_if() {
-        format!("What else would have helped? Press {what_if_key} for another what-if.")
-    } else if view.incident.retold_by.is_some() && !account_key.is_empty() {
-        format!(
-            "Next: {account_key} compares these classes with another account, and {what_if_key} \
-             tries what-ifs."
-        )
+        format!("Press {what_if_key} for another what-if.")
     } else {
         format!("What would have helped? Press {what_if_key} for the what-ifs.")
     })
@@ -471,7 +472,7 @@ impl<'a> Layout<'a> {
         if view.hides_status {
             return PageText::above_chart(budget.take(self.cascade(budget.room())));
         }
-        if view.player.page == Page::Summary {
+        if view.page == Page::Summary {
             let result = budget.take(text_pages::what_if_result(view, theme, width));
             let figures = budget.take(text_pages::metrics_table(view, theme, width));
             return PageText::above_chart([result, figures].concat());
@@ -556,8 +557,5 @@ pub(in crate::tui) struct StoryProgress {
 
 pub(in crate::tui) fn progress(player: &IncidentPlayer, lab: &Lab) -> StoryProgress {
     let view = View::of(player, lab);
-    StoryProgress {
-        has_told_a_step: view.selected().is_some(),
-        is_over: view.measurements.is_over(),
-    }
+    StoryProgress { has_told_a_step: view.selected().is_some(), is_over: view.is_over() }
 }

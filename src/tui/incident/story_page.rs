@@ -1,8 +1,8 @@
 //! Draws an incident as a *story*: a playback that explains a real outage one sentence at a time.
 //!
 //! From the top, the page has a banner with the system's status, the current sentence beneath its
-//! label, the map (the system diagram), the failure classes so far, and a chart. On the last page,
-//! a table of the steps and the conclusions replace the sentence, the map and the classes.
+//! label, the map (the system diagram), the cascade so far as a tree, and a chart. The last page has
+//! the whole tree and the conclusions in place of the sentence and the map.
 //!
 //! A `Step` is an event of the outage, and a `Line` identifies a sentence. The run on screen is
 //! either the unchanged *baseline*, or a *what-if* with changes.
@@ -11,14 +11,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
 use super::banner::Banner;
-use super::classes::TEXT_COLUMNS_MAX;
+use super::cascade_tree::{CascadeTree, Margin};
+use super::conclusions::TEXT_COLUMNS_MAX;
 use super::failure_cascade::role_style;
 use super::map::Map;
 use super::screen_layout::{View, skip_rows, take_rows};
 use super::system_diagram::Highlight;
-use super::{chart, classes, text_pages};
-use crate::english;
-use crate::incidents::{IncidentRun, Line, Occurrence, Step};
+use super::{chart, conclusions, text_pages};
+use crate::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
@@ -30,10 +30,10 @@ const AREA_MIN: Size = Size::new(74, 20);
 pub(in crate::tui) const STORY_HEIGHT_MIN: u16 = AREA_MIN.height + 1;
 
 const CHART_ROWS_MAX: u16 = 14;
-/// The baseline has a chart if this many rows remain for it, the banner and the gaps.
-const ROWS_FOR_CHART: u16 = 9;
-/// Like `ROWS_FOR_CHART`, for the last page.
-const ROWS_FOR_LAST_CHART: u16 = 12;
+/// A chart or a tree that the page can do without must leave this many rows for the banner and gaps.
+const ROWS_FOR_BANNER: u16 = 6;
+/// The fewest rows in which a tree is drawn, with its heading.
+const TREE_ROWS_MIN: u16 = 4;
 /// The gaps between the parts of the page are two rows high if this many rows are spare.
 const ROWS_FOR_WIDE_GAPS: u16 = 20;
 
@@ -84,6 +84,9 @@ fn label<'a>(view: &View<'_>, run: &IncidentRun, line: Line, theme: &'a Theme) -
             (StyleRole::Accent, "SUPPOSE".to_owned(), "another run, not the real day".to_owned())
         }
         Line::Tour(_) => (StyleRole::Accent, "HOW IT WORKS".to_owned(), String::new()),
+        Line::Step(index) if view.measurements.is_outdated(line) => {
+            (StyleRole::Muted, "EARLIER".to_owned(), run.plain_time(index))
+        }
         Line::Step(index) => {
             let step = incident.step(index);
             let note =
@@ -120,11 +123,11 @@ fn map<'a>(view: &'a View<'_>, line: Line) -> Map<'a> {
             map.highlight = Highlight { labels: &stop.shows, style: StyleRole::Accent };
             map.only_lookup = stop.only_lookup;
         }
-        Line::Step(index) => {
+        Line::Step(index) if !view.measurements.is_outdated(line) => {
             let step = incident.step(index);
             map.highlight = Highlight { labels: &step.shows, style: role_style(step) };
         }
-        Line::Opening | Line::Meanwhile(..) => {}
+        Line::Opening | Line::Step(_) | Line::Meanwhile(..) => {}
     }
     map
 }
@@ -157,20 +160,40 @@ impl<'a> Block<'a> {
     }
 }
 
-/// Lays out the sentence, the map and the classes so far. Each is padded to its greatest height, so
-/// that nothing moves as the story goes on.
-fn story_blocks<'a>(view: &'a View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a>> {
+fn total_height(blocks: &[Block<'_>], theme: &Theme, width: u16) -> u16 {
+    blocks.iter().map(|block| block.height(theme, width)).sum()
+}
+
+/// Returns the height of the smallest chart, with its heading.
+fn chart_height_min(view: &View<'_>) -> u16 {
+    chart::min_height(&view.curves()) + 1
+}
+
+/// Lays out the sentence, the map and the cascade so far, in at most `size`. Each is padded to its
+/// greatest height, so that nothing moves as the story goes on.
+fn story_blocks<'a>(view: &'a View<'_>, theme: &'a Theme, size: Size) -> Vec<Block<'a>> {
+    let Size { width, height } = size;
     let session = view.lab.session();
     let run = view.player.known_run(session);
-    let line = view.player.playhead.line(&run, view.player.tells_full_sentences(session));
-
+    let line = view.player.playhead.line(&run, view.player.telling(session));
     let mut blocks =
         vec![sentence_block(view, &run, line, theme, width), Block::Map(map(view, line))];
-    // A what-if needs the rows for its second pair of curves.
-    if !view.is_what_if() {
-        let so_far = class_trail(view, &view.visible_events(), theme, width);
-        let final_height = class_trail(view, &run.timeline(), theme, width).len();
-        blocks.push(Block::padded(so_far, final_height, theme));
+
+    let told = match line {
+        Line::Step(step) | Line::Meanwhile(step, _) => Some(step),
+        Line::Opening | Line::Tour(_) => None,
+    };
+    let tree = CascadeTree::new(&run, Margin::Pointer(told), width);
+    let whole_height = tree.whole(usize::MAX, theme).len() as u16;
+    // One row is kept for a gap. A what-if is about the comparison, so its chart comes first.
+    let kept_rows =
+        if view.player.is_what_if() { chart_height_min(view) + ROWS_FOR_BANNER } else { 1 };
+    let room = height.saturating_sub(total_height(&blocks, theme, width) + kept_rows);
+    let needed = if view.player.is_what_if() { whole_height } else { TREE_ROWS_MIN };
+    if room >= needed {
+        let tree_height = usize::from(whole_height.min(room));
+        let rows = tree.rows(&view.visible_steps(), tree_height, theme);
+        blocks.push(Block::padded(rows, tree_height, theme));
     }
     blocks
 }
@@ -183,14 +206,15 @@ fn sentence_block<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Block<'a> {
-    // Only the narrated story has the file's full sentences and its tour of the system.
-    let is_narrated = view.player.tells_full_sentences(view.lab.session());
-    let rows_of = |line| match run.sentence(line, is_narrated) {
-        Some(text) => paragraph(theme, StyleRole::Title, text, width),
+    let telling = view.player.telling(view.lab.session());
+    let is_outdated = view.measurements.is_outdated(current);
+    let style = if is_outdated { StyleRole::Muted } else { StyleRole::Title };
+    let rows_of = |line| match run.sentence(line, telling) {
+        Some(text) => paragraph(theme, style, text, width),
         None => paragraph(theme, StyleRole::Title, &view.player.opening(), width),
     };
 
-    let tour_stops = if is_narrated { view.incident.tour.len() } else { 0 };
+    let tour_stops = if telling.is_narrated { view.incident.tour.len() } else { 0 };
     let step_lines = (0..view.incident.steps().count()).map(Line::Step);
     let tour_lines = (0..tour_stops).map(Line::Tour);
     // Reserve at least two rows for the sentence, besides the one for its label.
@@ -201,39 +225,27 @@ fn sentence_block<'a>(
     Block::padded(rows, 1 + longest, theme)
 }
 
-fn class_trail<'a>(
-    view: &View<'_>,
-    timeline: &[Occurrence],
-    theme: &'a Theme,
-    width: u16,
-) -> Vec<Row<'a>> {
-    let steps: Vec<&Step> = timeline.iter().map(|event| view.incident.step(event.step)).collect();
-    classes::trail(&steps, theme, width)
-}
-
-/// Lays out the last page, in order of importance.
-fn ending_blocks<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a>> {
+/// Lays out the last page in at most `size`, in order of importance.
+fn ending_blocks<'a>(view: &View<'_>, theme: &'a Theme, size: Size) -> Vec<Block<'a>> {
+    let Size { width, height } = size;
+    let tree = CascadeTree::new(&view.measurements, Margin::Times, width);
     let figures = text_pages::metrics_table(view, theme, width);
-    if let Some(baseline) = &view.baseline {
-        let mut result = vec![Row::new(theme).say(StyleRole::Accent, baseline.what_if_label())];
-        result.extend(text_pages::what_if_result(view, theme, width));
-        return vec![Block::Text(result), Block::Text(figures)];
-    }
+    let Some(baseline) = &view.baseline else {
+        let conclusions = conclusions::rows(view.incident, theme, width);
+        let closing = if conclusions.is_empty() { figures } else { conclusions };
+        // Keep a row for the gap, and one for the offer of a what-if.
+        let room = usize::from(height).saturating_sub(closing.len() + 2);
+        let cascade = tree.whole(room.max(TREE_ROWS_MIN.into()), theme);
+        return vec![Block::Text(cascade), Block::Text(closing)];
+    };
 
-    let mut table = classes::table(&view.measurements, theme, width);
-    let unsupported = classes::unsupported_classes(view.incident);
-    if !unsupported.is_empty() {
-        let names = english::list(unsupported, "and");
-        let text = format!("Another account adds {names} failures, but the sources do not.");
-        table.extend(paragraph(theme, StyleRole::Muted, &text, width));
-    }
-
-    let mut blocks = vec![Block::Text(table)];
-    let conclusions = classes::conclusions(view.incident, theme, width);
-    if !conclusions.is_empty() {
-        blocks.push(Block::Text(conclusions));
-    } else if !figures.is_empty() {
-        blocks.push(Block::Text(figures));
+    let mut result = vec![Row::new(theme).say(StyleRole::Accent, baseline.what_if_label())];
+    result.extend(text_pages::what_if_result(view, theme, width));
+    let mut blocks = vec![Block::Text(result), Block::Text(figures)];
+    let cascade = tree.whole(usize::MAX, theme);
+    let kept_rows = total_height(&blocks, theme, width) + chart_height_min(view) + ROWS_FOR_BANNER;
+    if cascade.len() < usize::from(height.saturating_sub(kept_rows)) {
+        blocks.push(Block::Text(cascade));
     }
     blocks
 }
@@ -254,36 +266,51 @@ impl Stack {
     }
 }
 
-/// Draws the page. Its parts are sized for `height` rows, so that a notice does not move them.
-pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf: &mut Buffer) {
+/// Draws the page, and returns whether it had room for the banner. Its parts are sized for `height`
+/// rows, so that a notice does not move them.
+pub(super) fn draw(
+    view: &View<'_>,
+    theme: &Theme,
+    height: u16,
+    area: Rect,
+    buf: &mut Buffer,
+) -> bool {
     let width = area.width;
-    let is_over = view.player.page == Page::Summary;
-    let blocks =
-        if is_over { ending_blocks(view, theme, width) } else { story_blocks(view, theme, width) };
+    let size = Size::new(width, height);
+    let is_over = view.page == Page::Summary;
+    let mut blocks =
+        if is_over { ending_blocks(view, theme, size) } else { story_blocks(view, theme, size) };
+    blocks.retain(|block| block.height(theme, width) > 0);
     let block_count = blocks.len() as u16;
-    let block_rows: u16 = blocks.iter().map(|block| block.height(theme, width)).sum();
+    // The last page has the offer of a what-if above its keys.
+    let block_rows = total_height(&blocks, theme, width) + u16::from(is_over);
 
     // The blocks get their rows first, then the smallest chart, and then the banner.
-    let rows_for_chart = if is_over { ROWS_FOR_LAST_CHART } else { ROWS_FOR_CHART };
-    let has_chart = view.is_what_if() || height >= block_rows + rows_for_chart;
-    // The extra row is for the chart's heading.
-    let chart_rows_min = if has_chart { chart::min_height(&view.curves()) + 1 } else { 0 };
+    let needs_chart = if is_over { view.is_what_if() } else { view.player.is_what_if() };
+    let rows_with_chart = block_rows + chart_height_min(view) + ROWS_FOR_BANNER + block_count;
+    let has_chart = needs_chart || height >= rows_with_chart;
+    let chart_rows_min = if has_chart { chart_height_min(view) } else { 0 };
     let mut spare_rows = height.saturating_sub(block_rows + chart_rows_min);
 
     // Keep the banner from taking every spare row: hold back one for a gap, or one for each block
     // on the last page.
     let rows_for_gaps = if is_over { block_count } else { 1 };
-    let banner = Banner::new(view, theme, width, spare_rows.saturating_sub(rows_for_gaps))
-        .without_indicators(view);
-    let banner_rows = if banner.height() <= spare_rows { banner.height() } else { 0 };
+    let rows_for_banner = spare_rows.saturating_sub(rows_for_gaps);
+    let banner = Banner::new(view, theme, width, rows_for_banner).without_indicators(view);
+    let banner_rows = if banner.height() <= rows_for_banner { banner.height() } else { 0 };
     spare_rows -= banner_rows;
     let mut free = area;
     banner.draw(take_rows(&mut free, banner_rows), buf);
 
     let gap = if spare_rows >= ROWS_FOR_WIDE_GAPS { 2 } else { 1 };
     let mut stack = Stack { free, gap, spare_rows };
-    for block in &blocks {
-        block.draw(theme, stack.take(block.height(theme, width)), buf);
+    for (index, block) in blocks.iter().enumerate() {
+        let rows = block.height(theme, width);
+        // If rows are short, the gaps between the blocks matter more than the one above them.
+        let has_no_gap = index == 0 && spare_rows < block_count && banner_rows == 0;
+        let block_area =
+            if has_no_gap { take_rows(&mut stack.free, rows) } else { stack.take(rows) };
+        block.draw(theme, block_area, buf);
     }
 
     if has_chart {
@@ -292,4 +319,5 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, height: u16, area: Rect, buf:
         let chart_rows = (chart_rows_min + extra_rows).min(CHART_ROWS_MAX);
         chart::draw(&view.curves(), theme, stack.take(chart_rows), buf);
     }
+    banner_rows > 0
 }

@@ -13,7 +13,7 @@ use crate::english;
 use crate::incidents::{Class, Incident, IncidentRun, Occurrence, Step};
 use crate::tui::lab::incident_player::{IncidentPlayer, Page, WhatIfMenu};
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::{Row, clip, padded};
+use crate::tui::widgets::styled_row::{Row, clip, first_fit, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Maximum width of a paragraph.
@@ -89,7 +89,7 @@ impl<'a> PageBuilder<'a> {
 /// show the system diagram.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let mut page = PageBuilder::new(theme, width);
-    match view.player.page {
+    match view.page {
         Page::Explanation => {
             if let Some(step) = view.selected() {
                 add_explanation(view, step, &mut page);
@@ -105,15 +105,20 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row
 
 /// Lays out the result of the user's what-ifs or repairs, if any.
 pub(super) fn what_if_result<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let what_ifs = &view.player.compared_what_ifs;
+    let run = &view.measurements;
+    let session = view.lab.session();
     let mut page = PageBuilder::new(theme, width);
-    if let Some(run) = view.player.completed_reruns.get(what_ifs) {
+    // A lesson or a talk states its own results.
+    if !run.is_over() || !view.lab.user_controls_time() {
+        return page.rows;
+    }
+
+    // The file's results are tested only with its seed, and without the user's faults.
+    let is_as_tested = session.seed() == view.incident.seed && session.commands().is_empty();
+    if let Some(repairs) = &view.player.repairs {
+        page.text(StyleRole::Accent, &repairs.result(run));
+    } else if is_as_tested && let Some(what_ifs @ [_, ..]) = view.player.applied_what_ifs() {
         page.text(StyleRole::Accent, &format!("Result: {}", run.what_if_result(what_ifs)));
-    } else if let Some(repairs) = &view.player.repairs
-        && what_ifs.is_empty()
-        && view.measurements.is_over()
-    {
-        page.text(StyleRole::Accent, &repairs.result(&view.measurements));
     }
     page.rows
 }
@@ -160,7 +165,7 @@ fn add_explanation(view: &View<'_>, index: usize, page: &mut PageBuilder<'_>) {
 
 /// Lists the causes of a step that have occurred, the latest first.
 fn add_causes(run: &IncidentRun, effect: usize, page: &mut PageBuilder<'_>) {
-    let causes = all_causes(run.incident, effect);
+    let causes = run.incident.all_causes(effect);
     // Only the first row has the label.
     let mut label = "Caused by";
     for Occurrence { step: index, .. } in run.timeline().into_iter().rev() {
@@ -176,21 +181,6 @@ fn add_causes(run: &IncidentRun, effect: usize, page: &mut PageBuilder<'_>) {
     }
 }
 
-/// Returns the indices of a step's direct and indirect causes.
-fn all_causes(incident: &Incident, step: usize) -> Vec<usize> {
-    let mut causes = Vec::new();
-    let mut to_visit = vec![step];
-    while let Some(effect) = to_visit.pop() {
-        for cause in incident.step(effect).because.iter().filter_map(|id| incident.step_index(id)) {
-            if !causes.contains(&cause) {
-                causes.push(cause);
-                to_visit.push(cause);
-            }
-        }
-    }
-    causes
-}
-
 fn add_step_sources(incident: &Incident, step: &Step, page: &mut PageBuilder<'_>) {
     let event_source = match &step.source {
         Some(author) => incident.cite(author),
@@ -199,7 +189,9 @@ fn add_step_sources(incident: &Incident, step: &Step, page: &mut PageBuilder<'_>
     page.labelled("Event source", &event_source);
 
     let time_source = match &step.time {
-        Some(time) => format!("{} gives about {}.", time.by, incident.clock.label(time.at)),
+        Some(time) => {
+            format!("For the real day, {} gives about {}.", time.by, incident.clock.label(time.at))
+        }
         None => "None. The time is the simulation's.".to_owned(),
     };
     page.labelled("Time source", &time_source);
@@ -209,7 +201,7 @@ fn add_step_sources(incident: &Incident, step: &Step, page: &mut PageBuilder<'_>
 fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
     let mut titles = Vec::new();
     for (index, what_if) in player.incident.what_ifs.iter().enumerate() {
-        let Some(rerun) = player.completed_reruns.get(&vec![index]) else {
+        let Some(rerun) = player.completed_reruns.get(&index) else {
             return "Rerunning the day with each what-if…".to_owned();
         };
         if rerun.occurred_at(step).is_none() {
@@ -237,7 +229,7 @@ pub(super) fn menu_scroll(player: &IncidentPlayer, area: Rect) -> usize {
 
 fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
     let what_ifs = &view.incident.what_ifs;
-    let WhatIfMenu { cursor, ticked } = &view.player.menu;
+    let WhatIfMenu { cursor, ticked, revealed, .. } = &view.player.menu;
     add_menu_heading(view, page);
 
     let title_width = what_ifs.iter().map(|what_if| what_if.title().width()).max().unwrap_or(0);
@@ -248,8 +240,8 @@ fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
         let entry = format!("{mark} {} [{tick}] {}", index + 1, what_if.title());
         let mut row = Row::new(page.theme).say(style, entry);
         // Show a what-if's result only once the user has run it, so that they can predict it first.
-        if view.player.revealed.contains(&index)
-            && let Some(rerun) = view.player.completed_reruns.get(&vec![index])
+        if revealed.contains(&index)
+            && let Some(rerun) = view.player.completed_reruns.get(&index)
             && let Some(score) = first_figure(rerun)
         {
             row.tab(MENU_INDENT + title_width + 2);
@@ -261,20 +253,25 @@ fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
         page.hanging_paragraph((StyleRole::Text, ""), MENU_INDENT, StyleRole::Muted, &description);
     }
 
+    let note = match what_ifs.iter().filter(|what_if| what_if.proposed_by.is_some()).count() {
+        0 => "The sources propose none of these changes.",
+        proposed if proposed == what_ifs.len() => return,
+        _ => "The sources propose only the changes that name one.",
+    };
     page.gap();
-    let note = "Unless a source is named, a what-if is the idea of this file's author.";
     page.text(StyleRole::Muted, note);
 }
 
 fn add_menu_heading(view: &View<'_>, page: &mut PageBuilder<'_>) {
     // Name the ticked entries in the title, because Enter runs them even if they are scrolled out
     // of view.
-    let ticked = &view.player.menu.ticked;
+    let ticked: Vec<usize> = view.player.menu.ticked.iter().copied().collect();
     let title = if ticked.is_empty() {
         "WHAT IF: PREDICT, THEN RUN".to_owned()
     } else {
-        let numbers = ticked.iter().map(|index| index + 1);
-        format!("WHAT IF: {} TICKED", english::list(numbers, "AND"))
+        let numbers = english::list(ticked.iter().map(|index| index + 1), "and");
+        let wordings = [view.incident.what_if_titles(&ticked), format!("numbers {numbers}")];
+        first_fit(wordings.map(|chosen| format!("WHAT IF: {chosen}")), page.width.into())
     };
 
     if !view.incident.figures.is_empty()
@@ -299,29 +296,41 @@ fn add_external_account(view: &View<'_>, page: &mut PageBuilder<'_>) {
         page.text(StyleRole::Text, "This outage has no second account to compare with.");
         return;
     };
-    page.text(StyleRole::Text, &introduce_account(author));
-    page.gap();
+    page.text(StyleRole::Text, &format!("Compare our failure classes with those of {author}."));
 
-    let half = usize::from(page.width.min(COLUMNS_MAX + 20)) / 2;
-    let mut headings = Row::new(page.theme).say(StyleRole::Title, "THAT ACCOUNT");
-    headings.tab(half);
-    headings.add(StyleRole::Title, "THE CASCADE AND ITS SOURCES");
+    // The right column is a little wider, because its titles name the steps too.
+    let width = page.width.min(COLUMNS_MAX + 20);
+    let split = width * 6 / 13;
+    let mut headings =
+        section_heading("THAT ACCOUNT'S CLASSES", &[], page.theme, split.saturating_sub(2));
+    headings.tab(split.into());
+    headings.join(section_heading("OURS, FROM THE SOURCES", &[], page.theme, width - split));
     page.rows.push(headings);
 
-    for step in view.incident.steps() {
+    let left_width = split.saturating_sub(2).into();
+    let right_width = (width - split).into();
+    let run = &view.measurements;
+    let mut is_first = true;
+    for (index, step) in view.incident.steps().enumerate() {
         // A retelling is the other author's version of one event.
         let Some(retelling) = &step.told_as else { continue };
-        let text_width = half - 2;
-        let mut left = styled_lines(StyleRole::Accent, retelling.subject(), text_width);
-        left.extend(styled_lines(StyleRole::Text, &retelling.says, text_width));
+        let mut left = styled_lines(StyleRole::Accent, retelling.subject(), left_width);
+        left.extend(styled_lines(StyleRole::Text, &retelling.says, left_width));
 
-        let class = step.class.map_or(step.role_title(), Class::title);
+        let is_prevented = run.is_over() && run.occurred_at(index).is_none();
+        let class = if is_prevented {
+            "prevented"
+        } else {
+            step.class.map_or(step.role_title(), Class::title)
+        };
         let title = format!("{class}: {}", step.short_text());
-        let mut right = styled_lines(role_style(step), &title, text_width);
-        right.extend(styled_lines(StyleRole::Text, &retelling.but, text_width));
+        let mut right = styled_lines(role_style(step), &title, right_width);
+        right.extend(styled_lines(StyleRole::Text, &retelling.but, right_width));
 
-        page.gap();
-        page.side_by_side(&left, &right, half);
+        if !std::mem::take(&mut is_first) {
+            page.gap();
+        }
+        page.side_by_side(&left, &right, split.into());
     }
 }
 
@@ -329,18 +338,14 @@ fn styled_lines(style: StyleRole, text: &str, width: usize) -> Vec<StyledText> {
     wrapped(text, width).into_iter().map(|line| (style, line)).collect()
 }
 
-fn introduce_account(author: &str) -> String {
-    format!("This outage is also told by {author}.")
-}
-
 /// Lists how the sources differ from the other author's account, each beside the failure class that
 /// the account names.
 fn add_differences(incident: &Incident, page: &mut PageBuilder<'_>) {
     let Some(author) = &incident.retold_by else { return };
     page.heading("WHERE THE SOURCES DIFFER FROM ANOTHER ACCOUNT", &[]);
-    page.text(StyleRole::Text, &introduce_account(author));
+    page.text(StyleRole::Text, &format!("This outage is also told by {author}."));
 
-    let retellings = incident.steps().filter_map(|step| step.told_as.as_ref());
+    let retellings = incident.retellings();
     let indent =
         retellings.clone().map(|retelling| retelling.subject().len() + 2).max().unwrap_or(0);
     for retelling in retellings {

@@ -6,12 +6,12 @@
 use super::Lab;
 use super::incident_player::SeekTarget;
 use crate::causes::RunVariant;
-use crate::lab::scenario::overrides;
+use crate::lab::scenario::overrides::{self, OverrideError};
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::session::scenario_variant::retitled;
 use crate::lab::what_if::dial::Dial;
 use crate::lab::what_if::settings::{Settings, outage_time};
-use crate::lab::{Change, Fault, Scenario};
+use crate::lab::{Change, Fault, Scenario, Session};
 use crate::sim::{Instant, Span};
 
 /// How long before its fault the run with a fix begins to play.
@@ -112,6 +112,32 @@ impl Lab {
         Some(lab)
     }
 
+    /// Returns the incident with the what-ifs of these indices, where it leaves the baseline.
+    pub(crate) fn incident_what_if(
+        &self,
+        what_ifs: &[usize],
+    ) -> Option<Result<Lab, OverrideError>> {
+        let old_player = self.incident.shown()?;
+        let incident = old_player.incident;
+        let scenario = match incident.scenario_with(what_ifs) {
+            Ok(scenario) => scenario,
+            Err(error) => return Some(Err(error)),
+        };
+
+        let mut lab = Lab::new(Session::new(scenario, incident.seed), self.name.clone());
+        lab.restart_as(self);
+        lab.show_as_incident(incident);
+        let player = lab.incident.shown_mut()?;
+        player.menu = old_player.menu.clone();
+        // The menu shows a what-if's result only once the user has run it alone.
+        if let [only] = what_ifs {
+            player.menu.revealed.insert(*only);
+        }
+        player.pending_seek = Some(SeekTarget::Opening);
+        lab.complete_seek();
+        Some(Ok(lab))
+    }
+
     /// Starts the run again with the best fix. The new run has all of this one's faults, including
     /// any injected after the search for the fix.
     pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
@@ -208,8 +234,12 @@ impl Lab {
         self.lineage.earlier.is_some()
     }
 
-    pub(crate) const fn take_earlier(&mut self) -> Option<Box<Lab>> {
-        self.lineage.earlier.take()
+    pub(crate) fn take_earlier(&mut self) -> Option<Box<Lab>> {
+        let mut earlier = self.lineage.earlier.take()?;
+        if let (Some(from), Some(to)) = (self.incident.player(), earlier.incident.shown_mut()) {
+            to.menu.revealed.extend(&from.menu.revealed);
+        }
+        Some(earlier)
     }
 
     /// Makes a restart of this run the same as one of `other`.

@@ -18,11 +18,28 @@ use crate::tui::views::view_inputs::Selection;
 const LAG_MAX: usize = 10;
 
 impl Lab {
-    /// Returns whether an incident's story is in front, and not a text page or a selected step.
+    /// Returns whether an incident's story is in front, and not a page that the user has opened over
+    /// it or a selected step.
     pub(in crate::tui) fn is_telling_story(&self) -> bool {
         let Some(player) = self.incident.shown() else { return false };
-        let is_story_page = matches!(player.page, Page::Cascade | Page::Chart | Page::Summary);
+        let is_story_page = matches!(player.page, Page::Cascade | Page::Chart);
         self.user_controls_time() && is_story_page && player.selected.is_none()
+    }
+
+    /// Returns the incident's page that is on the screen. The story's last two stops are pages.
+    pub(in crate::tui) fn incident_page(&self, player: &IncidentPlayer) -> Page {
+        match player.page {
+            Page::Cascade if !self.is_telling_story() => Page::Cascade,
+            Page::Cascade if player.playhead.is_at_comparison() => Page::ExternalAccount,
+            Page::Cascade if player.playhead.is_over() => Page::Summary,
+            page => page,
+        }
+    }
+
+    /// Returns whether the user has asked to share the run, and that has now become possible.
+    pub(in crate::tui) fn is_share_due(&self) -> bool {
+        self.incident.shown().is_some_and(|player| player.is_share_pending)
+            && !self.is_out_of_sync()
     }
 
     /// Makes the story show only the title of each event, instead of full sentences.
@@ -185,9 +202,7 @@ impl Lab {
         player.playhead = destination;
         let shows_request = user_controls_time && !run.incident.request.is_empty();
         player.trip_us = if shows_request { Some(0) } else { None };
-        if player.page == Page::Summary {
-            player.open(Page::Cascade);
-        }
+        player.scroll = 0;
 
         // A lesson or a talk shows the session's time, so the session has to move too.
         if !user_controls_time {
@@ -211,14 +226,14 @@ impl Lab {
 
         if self.running && player.pending_seek.is_none() {
             let run = player.known_run(&self.session);
-            let in_full = player.tells_full_sentences(&self.session);
+            let telling = player.telling(&self.session);
             let Span(elapsed_us) = self.pace.due(real_us);
-            player.playhead.play(&run, in_full, elapsed_us);
+            player.playhead.play(&run, telling, elapsed_us);
             self.stop_at_end();
         }
     }
 
-    /// Stops playback at the end of the incident, and shows the summary.
+    /// Stops playback at the end of the incident, and uncovers the story's last pages.
     pub(super) fn stop_at_end(&mut self) {
         let user_controls_time = self.user_controls_time();
         let Some(player) = self.incident.shown_mut() else { return };
@@ -229,13 +244,13 @@ impl Lab {
             return;
         }
 
-        let run = player.known_run(&self.session);
-        if player.playhead.is_over(&run, player.tells_full_sentences(&self.session)) {
+        let is_over = player.playhead.is_over();
+        if is_over {
             self.running = false;
             player.trip_us = None;
-            if matches!(player.page, Page::Cascade | Page::Chart) {
-                player.open(Page::Summary);
-            }
+        }
+        if player.page == Page::Chart && (is_over || player.playhead.is_at_comparison()) {
+            player.open(Page::Cascade);
         }
     }
 }

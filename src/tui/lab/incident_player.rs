@@ -3,14 +3,14 @@
 //! An *incident* is a model of a real outage, sampled at fixed intervals of simulated time. The
 //! view plays it as a *story*, which stops at each event for a sentence.
 //!
-//! The user can also rerun the day with a *what-if*, a change that the incident's file proposes.
-//! The unchanged run is called the baseline.
+//! A *what-if* is a change that the incident's file proposes, and the unchanged run is called the
+//! baseline. A what-if has a `Lab` and a player of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 
-use crate::incidents::{Incident, IncidentRun, Playhead, Rerun};
+use crate::incidents::{Incident, IncidentRun, Playhead, Rerun, Telling};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Session};
 use crate::sim::{Address, Instant};
@@ -30,6 +30,7 @@ pub(crate) enum Page {
     #[default]
     Cascade,
     Chart,
+    /// Takes the place of `Cascade` at the end of the story: see `Lab::incident_page`.
     Summary,
     Explanation,
     WhatIfs,
@@ -50,8 +51,8 @@ pub(crate) enum SeekTarget {
 /// A rerun that is still being simulated.
 #[derive(Debug)]
 struct UnfinishedRerun {
-    /// The indices of the what-ifs that it applies.
-    what_ifs: Vec<usize>,
+    /// The index of the what-if that it applies.
+    what_if: usize,
     rerun: Box<Rerun>,
 }
 
@@ -65,12 +66,8 @@ pub(crate) struct IncidentPlayer {
     /// selected.
     pub selected: Option<usize>,
     pub menu: WhatIfMenu,
-    /// Indices of the what-ifs whose combined rerun is shown beside the baseline.
-    pub compared_what_ifs: Vec<usize>,
-    /// Completed reruns of the incident, keyed by the indices of the what-ifs applied in each.
-    pub completed_reruns: BTreeMap<Vec<usize>, IncidentRun>,
-    /// The what-ifs that the user has run. The menu hides the others' results.
-    pub revealed: BTreeSet<usize>,
+    /// Completed reruns of the incident, each with the one what-if of that index.
+    pub completed_reruns: BTreeMap<usize, IncidentRun>,
     unfinished_rerun: Option<UnfinishedRerun>,
     /// The session's scenario at the last `sync`.
     scenario: Scenario,
@@ -82,6 +79,8 @@ pub(crate) struct IncidentPlayer {
     /// The instance that was selected for the user, when they left the story for the lab.
     pub opened_on: Option<Address>,
     pub pending_seek: Option<SeekTarget>,
+    /// Whether the run is to be shared as soon as the session has caught up with the story.
+    pub is_share_pending: bool,
     /// Where the story is, unless a lesson or a talk controls time. The session follows it.
     pub playhead: Playhead,
     /// The sample to which the story last moved the session. If the session is at another sample
@@ -149,28 +148,39 @@ pub(super) const fn time_of_sample(sample: usize) -> Instant {
 pub(crate) struct WhatIfMenu {
     pub cursor: usize,
     pub ticked: BTreeSet<usize>,
+    /// The what-ifs that the run was opened with, as from a slide. They are ticked when the menu
+    /// opens, so that the user adds to them.
+    pub given: BTreeSet<usize>,
+    /// The what-ifs that the user has run. The menu hides the others' results.
+    pub revealed: BTreeSet<usize>,
 }
 
 impl IncidentPlayer {
     pub fn new(incident: &'static Incident, session: &Session) -> IncidentPlayer {
         let scenario = session.scenario();
         let suggested = incident.what_ifs.iter().position(|what_if| what_if.suggested);
+        let applied_what_ifs = incident.applied_what_ifs(scenario);
+        let menu = WhatIfMenu {
+            cursor: suggested.unwrap_or(0),
+            ticked: BTreeSet::new(),
+            given: applied_what_ifs.iter().flatten().copied().collect(),
+            revealed: BTreeSet::new(),
+        };
         let mut player = IncidentPlayer {
             incident,
             page: Page::default(),
             scroll: 0,
             selected: None,
-            menu: WhatIfMenu { cursor: suggested.unwrap_or(0), ticked: BTreeSet::new() },
-            compared_what_ifs: Vec::new(),
+            menu,
             completed_reruns: BTreeMap::new(),
-            revealed: BTreeSet::new(),
             unfinished_rerun: None,
             scenario: scenario.clone(),
-            applied_what_ifs: incident.applied_what_ifs(scenario),
+            applied_what_ifs,
             typed_settings: None,
             repairs: None,
             opened_on: None,
             pending_seek: None,
+            is_share_pending: false,
             playhead: Playhead::default(),
             session_sample: sample_at(session.clock()),
             stored: incident.stored_run(scenario, session.seed()),
@@ -195,20 +205,15 @@ impl IncidentPlayer {
         self.applied_what_ifs.as_deref()
     }
 
-    /// Returns whether the user has chosen what-ifs, whose rerun is shown beside the baseline.
-    pub const fn compares_what_ifs(&self) -> bool {
-        !self.compared_what_ifs.is_empty()
+    /// Returns whether the run is a what-if, or has typed settings, and has not been repaired.
+    pub fn is_what_if(&self) -> bool {
+        self.repairs.is_none() && !matches!(self.applied_what_ifs(), Some([]))
     }
 
     /// Returns the first sentence of the story.
     pub fn opening(&self) -> String {
         let incident = self.incident;
-        let shown_what_ifs = if self.compares_what_ifs() {
-            &self.compared_what_ifs[..]
-        } else {
-            self.applied_what_ifs().unwrap_or_default()
-        };
-        match shown_what_ifs {
+        match self.applied_what_ifs().unwrap_or_default() {
             [] if let Some(settings) = &self.typed_settings => {
                 format!("This is the same day with {settings}.")
             }
@@ -232,9 +237,6 @@ impl IncidentPlayer {
     /// Names the settings in which the run that is shown differs from the baseline, if any.
     pub fn settings(&self) -> Option<String> {
         let incident = self.incident;
-        if self.compares_what_ifs() {
-            return Some(incident.what_if_titles(&self.compared_what_ifs));
-        }
         if let Some(repairs) = &self.repairs {
             return Some(repairs.title(incident));
         }
@@ -248,24 +250,18 @@ impl IncidentPlayer {
         }
     }
 
-    /// Returns whether the run that is shown is the baseline, with no what-if, change or command.
-    pub fn is_baseline(&self, session: &Session) -> bool {
+    /// Returns which parts the story has.
+    pub fn telling(&self, session: &Session) -> Telling {
+        if self.is_brief {
+            return Telling::default();
+        }
         let has_original_settings = matches!(self.applied_what_ifs(), Some([]));
-        has_original_settings && session.commands().is_empty() && !self.compares_what_ifs()
-    }
-
-    /// Returns whether the story is told in full sentences, and not just the title of each step.
-    /// The sentences in the incident's file describe only the baseline.
-    pub fn tells_full_sentences(&self, session: &Session) -> bool {
-        !self.is_brief && self.is_baseline(session)
-    }
-
-    /// Shows the run with these what-ifs from where it leaves the baseline.
-    pub fn compare(&mut self, what_ifs: Vec<usize>) {
-        self.compared_what_ifs = what_ifs;
-        self.selected = None;
-        self.open(Page::Cascade);
-        self.advance_rerun();
+        let has_account =
+            self.incident.retold_by.is_some() && self.incident.retellings().next().is_some();
+        Telling {
+            is_narrated: has_original_settings && session.commands().is_empty(),
+            compares_account: has_account && !self.is_what_if(),
+        }
     }
 
     /// Keeps up with a session that a lesson has replaced, or that something else has moved.
@@ -274,6 +270,7 @@ impl IncidentPlayer {
         if self.scenario != *scenario {
             self.scenario = scenario.clone();
             self.applied_what_ifs = self.incident.applied_what_ifs(scenario);
+            self.menu.given = self.applied_what_ifs.iter().flatten().copied().collect();
             self.stored = self.incident.stored_run(scenario, session.seed());
         }
 
@@ -289,21 +286,11 @@ impl IncidentPlayer {
     pub(in crate::tui) fn open(&mut self, page: Page) {
         self.page = page;
         self.scroll = 0;
-
-        // A run from a slide may have what-ifs already. Tick them, so that the user adds to them.
-        self.menu.ticked = self.applied_what_ifs().unwrap_or_default().iter().copied().collect();
+        self.menu.ticked = self.menu.given.clone();
     }
 
     /// Returns all that is known of the run that is shown, including what is still to be played.
     pub fn known_run(&self, session: &Session) -> IncidentRun {
-        if let Some(completed) = self.completed_reruns.get(&self.compared_what_ifs) {
-            return completed.clone();
-        }
-        if let Some(unfinished) = &self.unfinished_rerun
-            && unfinished.what_ifs == self.compared_what_ifs
-        {
-            return unfinished.rerun.so_far();
-        }
         if let Some(stored) = &self.stored
             && session.commands().is_empty()
         {
@@ -326,34 +313,30 @@ impl IncidentPlayer {
         self.pending_seek.is_some() || self.trip_us.is_some() || self.next_needed_rerun().is_some()
     }
 
-    /// Returns the next combination of what-ifs that the screen needs and has not been simulated.
-    fn next_needed_rerun(&self) -> Option<Vec<usize>> {
-        let is_missing = |what_ifs: &[usize]| !self.completed_reruns.contains_key(what_ifs);
-        if self.compares_what_ifs() && is_missing(&self.compared_what_ifs) {
-            return Some(self.compared_what_ifs.clone());
-        }
-
-        // Only the explanation needs the result of each what-if by itself.
-        if self.page != Page::Explanation {
-            return None;
-        }
-        let index = (0..self.incident.what_ifs.len()).find(|&index| is_missing(&[index]))?;
-        Some(vec![index])
+    /// Returns the next what-if whose result the open page needs, and that has not been simulated.
+    fn next_needed_rerun(&self) -> Option<usize> {
+        let is_needed = |what_if: &usize| match self.page {
+            Page::Explanation => true,
+            Page::WhatIfs => self.menu.revealed.contains(what_if),
+            _ => false,
+        };
+        (0..self.incident.what_ifs.len())
+            .filter(is_needed)
+            .find(|what_if| !self.completed_reruns.contains_key(what_if))
     }
 
     /// Simulates a short stretch of a rerun that the screen is waiting for. Returns `false` if no
     /// rerun is needed.
     pub(super) fn advance_rerun(&mut self) -> bool {
-        let Some(what_ifs) = self.next_needed_rerun() else { return false };
+        let Some(what_if) = self.next_needed_rerun() else { return false };
         let incident = self.incident;
 
         let mut rerun = match self.unfinished_rerun.take() {
-            Some(unfinished) if unfinished.what_ifs == what_ifs => unfinished.rerun,
+            Some(unfinished) if unfinished.what_if == what_if => unfinished.rerun,
             _ => {
-                let scenario =
-                    incident.scenario_with(&what_ifs).expect("checked when it was chosen");
+                let scenario = incident.scenario_with(&[what_if]).expect("it was validated");
                 if let Some(stored) = incident.stored_run(&scenario, incident.seed) {
-                    self.completed_reruns.insert(what_ifs, stored);
+                    self.completed_reruns.insert(what_if, stored);
                     return true;
                 }
                 Box::new(Rerun::new(incident, scenario, incident.seed))
@@ -362,9 +345,9 @@ impl IncidentPlayer {
 
         let is_finished = rerun.advance();
         if is_finished {
-            self.completed_reruns.insert(what_ifs, rerun.finish());
+            self.completed_reruns.insert(what_if, rerun.finish());
         } else {
-            self.unfinished_rerun = Some(UnfinishedRerun { what_ifs, rerun });
+            self.unfinished_rerun = Some(UnfinishedRerun { what_if, rerun });
         }
         true
     }
@@ -377,7 +360,7 @@ impl IncidentPlayer {
         session: &Session,
         user_controls_time: bool,
     ) -> Option<Playhead> {
-        let in_full = user_controls_time && self.tells_full_sentences(session);
+        let telling = if user_controls_time { self.telling(session) } else { Telling::default() };
         let current = if user_controls_time {
             self.playhead
         } else {
@@ -390,13 +373,13 @@ impl IncidentPlayer {
                 None
             }
             SeekTarget::Sample(sample) => Some(Playhead::at(run, sample)),
-            SeekTarget::NextStep => match current.next(run, in_full) {
+            SeekTarget::NextStep => match current.next(run, telling) {
                 Some(next) => Some(next),
                 None if user_controls_time && !run.is_over() => None,
                 None => Some(Playhead::at(run, run.incident.last_sample())),
             },
             SeekTarget::PreviousStep => {
-                let previous = current.previous(run, in_full);
+                let previous = current.previous(run, telling);
                 Some(previous.unwrap_or_else(|| self.playhead_at_opening(run, 0)))
             }
             SeekTarget::Opening => Some(self.playhead_at_opening(run, self.opening_sample(run)?)),
@@ -405,8 +388,7 @@ impl IncidentPlayer {
 
     /// Returns the sample at which the story of `run` begins, or `None` until that is simulated.
     pub(super) fn opening_sample(&self, run: &IncidentRun) -> Option<usize> {
-        let has_other_settings = self.compares_what_ifs() || self.typed_settings.is_some();
-        if has_other_settings {
+        if self.is_what_if() || self.typed_settings.is_some() {
             return match run.divergence(&run.incident.actual_run()) {
                 Some(sample) => Some(sample),
                 None if run.is_over() => Some(0),

@@ -278,7 +278,7 @@ impl Lab {
         &self.session
     }
 
-    /// Shows the run in the incident view.
+    /// Shows the run in the incident view, paused.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
         // `Lab::new` has usually created the player already. Keep it, because creating one tries
         // out each of the incident's what-ifs.
@@ -286,6 +286,8 @@ impl Lab {
             return;
         }
         self.incident = IncidentMode::Shown(Box::new(IncidentPlayer::new(incident, &self.session)));
+        // A speaker may first want to introduce the story.
+        self.running = false;
     }
 
     /// Refreshes the cached data used for drawing. Call this after each change.

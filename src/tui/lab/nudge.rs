@@ -14,10 +14,7 @@ use crate::sim::Instant;
 impl Lab {
     /// Returns the numeric setting in which the runs on the screen differ, if there is one.
     pub(crate) fn compared_number(&self) -> Option<&Dial> {
-        let is_shown = match self.incident.shown() {
-            Some(player) => !player.compares_what_ifs(),
-            None => self.is_comparing(),
-        };
+        let is_shown = self.incident.shown().is_some() || self.is_comparing();
         if is_shown { self.compared.dial.as_ref() } else { None }
     }
 

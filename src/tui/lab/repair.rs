@@ -7,8 +7,8 @@
 use super::Lab;
 use super::incident_player::{IncidentPlayer, SeekTarget, sample_at, time_of_sample};
 use crate::english;
-use crate::incidents::{Incident, IncidentRun, Obstacle, Repair};
-use crate::lab::{FaultStatus, Origin, Scenario, Session};
+use crate::incidents::{Incident, IncidentRun, Obstacle, Repair, RepairHistory};
+use crate::lab::{FaultStatus, Origin, Scenario};
 use crate::sim::{Instant, Span};
 
 /// How long after the present moment a repair acts, so that the sample on the screen stays true.
@@ -40,12 +40,10 @@ impl TimedRepair {
 impl Repairs {
     /// Finds the repairs in the scenario of a saved run.
     pub fn of(incident: &'static Incident, scenario: &Scenario) -> Option<Repairs> {
-        let found = incident.repairs_in(scenario);
-        if found.is_empty() {
-            return None;
-        }
-        let made = found.into_iter().map(|(repair, at)| TimedRepair { repair, at }).collect();
-        Some(Repairs { made, other_changes: None, past: None })
+        let RepairHistory { what_ifs, repairs } = incident.repairs_in(scenario)?;
+        let made = repairs.into_iter().map(|(repair, at)| TimedRepair { repair, at }).collect();
+        let other_changes = (!what_ifs.is_empty()).then(|| incident.what_if_titles(&what_ifs));
+        Some(Repairs { made, other_changes, past: None })
     }
 
     /// Returns the same repairs, for a run with these other changes.
@@ -79,7 +77,7 @@ impl Repairs {
     }
 
     pub fn opening(&self, incident: &Incident) -> String {
-        format!("You {}. The model's rules decide what follows.", self.list(incident))
+        format!("You are about to {}. The map does not show that yet.", self.list(incident))
     }
 
     /// Compares the whole run with the baseline, and says what to bear in mind.
@@ -127,10 +125,9 @@ impl Lab {
 
     /// Returns whether the key for healing repairs an incident. The user's own faults come first.
     pub(crate) fn heals_by_repair(&self) -> bool {
-        let Some(player) = self.repairable_incident() else { return false };
         let mut active = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
         let has_user_fault = active.any(|(fault, _)| fault.origin == Origin::Hand);
-        player.compares_what_ifs() || !has_user_fault
+        self.repairable_incident().is_some() && !has_user_fault
     }
 
     /// Returns the repair that the key for healing would make, or what prevents it. Returns `None`
@@ -150,13 +147,9 @@ impl Lab {
             (time_of_sample(sample), whole_run.told_up_to(player.playhead.steps_told))
         };
 
-        let shown_scenario = match &player.compared_what_ifs[..] {
-            [] => self.session.scenario().clone(),
-            what_ifs => player.incident.scenario_with(what_ifs).ok()?,
-        };
         let at = now + DELAY;
         let past = run.until(sample_at(now));
-        let next_repair = past.next_repair(&shown_scenario, at);
+        let next_repair = past.next_repair(self.session.scenario(), at);
         Some(next_repair.map(|(repair, scenario)| Offer { repair, scenario, at, past }))
     }
 
@@ -164,16 +157,11 @@ impl Lab {
     pub(crate) fn repaired(&self, offer: Offer) -> Option<Lab> {
         let old_player = self.incident.player()?;
         let Offer { repair, scenario, at, past } = offer;
-        let is_what_if = old_player.compares_what_ifs();
-        let session = if is_what_if {
-            Session::new(scenario, old_player.incident.seed)
-        } else {
-            self.session.repeated_in(scenario, at)
-        };
+        let session = self.session.repeated_in(scenario, at);
 
         let mut repairs = match &old_player.repairs {
-            Some(earlier) if !is_what_if => earlier.with_changes(earlier.other_changes.clone()),
-            _ => Repairs { made: Vec::new(), other_changes: old_player.settings(), past: None },
+            Some(earlier) => earlier.with_changes(earlier.other_changes.clone()),
+            None => Repairs { made: Vec::new(), other_changes: old_player.settings(), past: None },
         };
         repairs.add(repair, at);
         // Count every step before the repair as told.
@@ -186,10 +174,12 @@ impl Lab {
         let player = lab.incident.shown_mut()?;
         player.repairs = Some(repairs);
         player.opened_on = old_player.opened_on;
+        player.menu = old_player.menu.clone();
 
         if self.incident.is_parked() {
             lab.incident.swap();
             lab.jump = Some(at);
+            lab.running = true;
         } else {
             player.pending_seek = Some(SeekTarget::Opening);
             lab.complete_seek();

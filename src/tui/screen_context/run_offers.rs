@@ -54,26 +54,17 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
 /// Lists the keys of the pages that show the outage as it plays.
 fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
     let progress = incident::progress(player, lab);
-    // Once the baseline has ended, list the key for the other account earlier, so that the footer
-    // shows it. Of the keys after "sources", the footer shows at most "step".
-    let has_other_account = player.incident.retold_by.is_some();
-    let is_account_prominent =
-        has_other_account && progress.is_over && player.is_baseline(lab.session());
-
     let mut offers = Vec::new();
-    if lab.is_telling_story() && player.page != Page::Summary {
+    if lab.is_telling_story() && !player.playhead.is_over() {
         offers.push(offer(Action::Open, "next", "Goes on with the story."));
     }
     if !progress.is_over {
         let label = if lab.running { "pause" } else { "run" };
         offers.push(offer(Action::Run, label, "Runs or pauses."));
         offers.extend(repair_or_heal(lab));
-        if !player.compares_what_ifs() {
+        if !player.playhead.is_at_comparison() {
             offers.push(Offer::new(&CLASSES, "fault", "Injects a fault of that class."));
         }
-    }
-    if is_account_prominent {
-        offers.push(compare_accounts());
     }
     if !player.incident.what_ifs.is_empty() {
         offers.push(offer(Action::Compare, "what if", "Compares the outage with a what-if."));
@@ -83,15 +74,21 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
     }
     offers.push(offer(Action::Details, "sources", "Lists the sources, and what is assumed."));
 
+    // Of the keys from here on, the footer shows at most the first.
     offers.push(Offer::new(&MILESTONES, "step", "Goes to the previous or next step."));
+    if lab.user_controls_time() {
+        offers.push(Offer::new(&PAGES, "step", "Does the same, for a clicker."));
+    }
     if progress.has_told_a_step {
         offers.push(Offer::new(&UP_DOWN, "all steps", "Lists the steps so far, and selects one."));
     }
-    if has_other_account && !is_account_prominent {
-        offers.push(compare_accounts());
+    if player.incident.retold_by.is_some() {
+        let description = "Compares the classes with those of another account.";
+        offers.push(offer(Action::Observe, "compare classes", description));
     }
     offers.extend([
         offer(Action::GoTo, "go to", "Goes to a time of the day."),
+        offer(Action::Share, "share", "Saves the run on the screen, and shows its replay token."),
         offer(Action::Picture, "chart", "Enlarges the chart."),
         offer(Action::NextPane, "target", "Chooses a service for the faults on 1 to 9."),
     ]);
@@ -105,10 +102,6 @@ fn repair_or_heal(lab: &Lab) -> Option<Offer> {
         None if lab.has_fault() => Some(offer(Action::Heal, "heal", "Heals the latest fault.")),
         Some(Err(_)) | None => None,
     }
-}
-
-fn compare_accounts() -> Offer {
-    offer(Action::Observe, "compare classes", "Compares the classes with those of another account.")
 }
 
 /// The words that say where an incident's values come from.

@@ -83,7 +83,8 @@ fn every_released_scenario_version_is_found() {
         include_str!("../../stored/named.txt"),
         include_str!("../../stored/named-homework.txt"),
         include_str!("../../stored/named-0.5.0.txt"),
-        include_str!("../../stored/named-0.9.0.txt")
+        include_str!("../../stored/named-0.9.0.txt"),
+        include_str!("../../stored/named-0.9.0-facebook.txt")
     );
     let mut lost = Vec::new();
     for line in named.lines() {

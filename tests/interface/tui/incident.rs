@@ -85,7 +85,7 @@ fn the_map_never_moves_and_no_minute_contradicts_itself() {
         }
         press(&mut state, ".");
     }
-    shows(&state, &["23:00 UTC", "A command takes", "CONCLUSIONS", "3 The repair took hours"]);
+    shows(&state, &["23:00 UTC", "A command cuts", "CONCLUSIONS", "3 The repair took hours"]);
     press(&mut state, "d");
     assert!(
         ["was chosen", "Fitted", "5 h 30 min"]
@@ -225,19 +225,18 @@ fn the_story_keeps_its_classes_in_view_and_ends_with_them() {
     let mut state = replay();
     let stops = stops(&mut state);
     let supposed = stops.iter().find(|it| it.contains("SUPPOSE")).expect("the tour has one");
-    assert!(supposed.contains("✓ page") && !supposed.contains("CLASSES"), "{supposed}");
+    assert!(supposed.contains("✓ page") && !supposed.contains("CASCADE"), "{supposed}");
     let waiting = stops.iter().find(|it| it.contains("hard to enter")).expect("it is told");
-    for class in ["ERROR: correlated", "software bug ► configuration ► partition ► omission"]
-    {
+    for class in ["ERROR: correlated", "software bug latent fault", "omission failure"] {
         assert!(waiting.contains(class), "{waiting}");
     }
     shows(
         &state,
         &[
-            "15:39 configuration fault",
-            "15:39 partition error",
-            "15:50 omission failure",
-            "empty (inferred)",
+            "15:39 ╰ A command cuts the backbone configuration fault",
+            "15:39 ├ Edge sites reach no data centre partition error",
+            "15:50 │ ╰ DNS caches expire: lookups fail omission failure",
+            "go cold (inferred)",
             "3 The repair took hours",
         ],
     );
@@ -265,7 +264,7 @@ fn playback_stops_at_the_end_of_the_day() {
     let mut state = replay();
     go_to(&mut state, "22:55");
     press(&mut state, "space");
-    (0..1_000).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
+    (0..1_500).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
     shows(&state, &["paused 23:00 UTC", "CONCLUSIONS"]);
     go_to(&mut state, "23:30");
     shows(&state, &["outside the incident", "15:30 to 23:00 UTC"]);
@@ -279,12 +278,12 @@ fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
     press(&mut state, "= enter");
     shows(
         &state,
-        &["WHAT IF: DNS stays up", "playing 15:40 UTC", "keep their routes", "DNS, what if"],
+        &["WHAT IF: DNS stays up", "paused 15:40 UTC", "keep their routes", "DNS, what if"],
     );
     go_to(&mut state, "16:30");
     shows(&state, &["12 announced", "links cut", "no response"]);
     press(&mut state, "= 9 enter");
-    shows(&state, &["WHAT IF: no ramp", "playing 21:2"]);
+    shows(&state, &["WHAT IF: no ramp", "paused 21:"]);
     press(&mut state, "= 4 9 enter end");
     shows(&state, &["out-of-band works + no ramp", "because its cause does not"]);
     press(&mut state, "= 3 5 9 enter end");

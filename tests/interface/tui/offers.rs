@@ -337,7 +337,7 @@ fn the_wheel_scrolls_and_stops_at_the_end() {
         ("", "G", "more below"),
         ("", "enter space ?", "more below"),
         ("", "enter space =", "more below"),
-        ("facebook-2021", "space d", "more below"),
+        ("facebook-2021", "d", "more below"),
         ("oncall-8101", "1 enter d", "more below"),
         ("majority-crash", "space g 9 s enter w up up up", "Why did"),
         ("paxos-adopts", &script, " earlier (PageUp)"),

@@ -394,16 +394,7 @@ fn a_stopped_clock_names_the_key_that_starts_it() {
 #[ignore = "slow"]
 fn an_incident_ends_by_offering_its_what_ifs() {
     let mut state = open("facebook-2021", "end");
-    shows(
-        &mut state,
-        [
-            "o compares these classes",
-            "o compare classes",
-            "= what if",
-            "adds gray",
-            "3  The repair",
-        ],
-    );
+    shows(&mut state, ["Press = for the what-ifs", "= what if", "3  The repair"]);
     assert!(play(&mut state, "d").contains("unnoticed wrong responses"));
     assert!(play(&mut state, "esc =").contains("DNS stays up"));
 }
@@ -477,7 +468,7 @@ fn a_paused_slide_and_a_slide_of_a_what_if_keep_their_context() {
     assert!(play(&mut state, "1").contains("Space run"));
     let mut state = slide("talk/facebook-2021", "What if");
     state.size = (80, 24);
-    assert!(play(&mut state, "=").contains("9 TICKED"));
+    assert!(play(&mut state, "=").contains("WHAT IF: no ramp ─"));
     state.size = (100, 30);
     shows(&mut state, ["[x] no ramp"]);
     assert!(play(&mut state, "7 enter").contains("apps back off + no ramp"));

@@ -188,7 +188,7 @@ pub(crate) fn step_back(state: &mut State) {
         Front::Exercise(..) => return state.say("There is no way back from this step."),
         Front::Slide(..) => Action::Talk(TalkAction::Previous),
         Front::Incident(lab) => match lab.incident.shown().map(|player| player.page) {
-            Some(Page::Cascade | Page::Chart | Page::Summary) => Action::PreviousMilestone,
+            Some(Page::Cascade | Page::Chart) => Action::PreviousMilestone,
             _ => Action::Back,
         },
         Front::Manual(_) | Front::Lab(_) => Action::Previous,

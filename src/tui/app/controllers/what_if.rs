@@ -17,6 +17,7 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::unfinished_setting;
+use crate::tui::lab::incident_player::Page;
 use crate::tui::lab::setting_form::{Entry, SettingForm};
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::front::Front;
@@ -113,10 +114,33 @@ fn turn_dial(state: &mut State, dial: &Dial, direction: Direction) {
 }
 
 fn reopen_incident_with(state: &mut State, dial: Dial) {
+    let Some(lab) = &state.lab else { return };
+    let Some(changed) = lab.incident_with(dial) else { return state.say(GONE) };
+    replace_changed_run(state, changed);
+}
+
+/// Opens the incident with the what-ifs of these indices.
+pub(crate) fn open_incident_what_if(state: &mut State, what_ifs: &[usize]) {
     let Some(lab) = &mut state.lab else { return };
-    let Some(mut changed) = lab.incident_with(dial) else { return state.say(GONE) };
-    // One key still leads back to the run from before all the changes.
-    if let Some(earlier) = lab.take_earlier() {
+    let changed = match lab.incident_what_if(what_ifs) {
+        Some(Ok(changed)) => changed,
+        Some(Err(error)) => return state.say(format!("These cannot be combined: {error}")),
+        None => return,
+    };
+    let can_discard = lab.has_earlier() && !lab.has_unsaved_actions();
+    let Some(player) = lab.incident.shown_mut() else { return };
+    player.open(Page::Cascade);
+    if player.is_what_if() && can_discard {
+        replace_changed_run(state, changed);
+    } else {
+        replace_run(state, changed);
+    }
+}
+
+/// Opens another change in place of the open one, so that one key still leads back to the run from
+/// before all the changes.
+fn replace_changed_run(state: &mut State, mut changed: Lab) {
+    if let Some(earlier) = state.lab.as_deref_mut().and_then(Lab::take_earlier) {
         changed.keep_earlier(earlier);
     }
     state.open_run(changed);

@@ -7,6 +7,7 @@
 //! instances, which look the action up in the team's script and carry it out.
 
 use std::collections::BTreeSet;
+use std::mem;
 
 use super::{Control, RecoveryTimer};
 use crate::protocols::mesh::config_value_types::ServiceTime;
@@ -45,8 +46,12 @@ impl<'a> Step<'a> {
     /// Starts the operators' scripted incident response. The script runs to its end even if the
     /// outage ends by itself.
     pub(in crate::protocols::mesh) fn begin_scripted_response(&mut self) {
-        self.state.recovery.response.has_noticed = true;
-        self.schedule_action();
+        // Schedule only once. The actions' random draws derive from the event that schedules them,
+        // so they would otherwise change with every flap of the monitoring.
+        let had_noticed = mem::replace(&mut self.state.recovery.response.has_noticed, true);
+        if !had_noticed {
+            self.schedule_action();
+        }
     }
 
     pub(super) fn schedule_action(&mut self) {

@@ -2,8 +2,10 @@
 
 mod latent_faults;
 mod numbers;
+mod repair_times;
 mod repairs;
 mod slides;
+mod story;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -51,6 +53,8 @@ impl Lecturer {
                 '↑' => Code::Up,
                 '↓' => Code::Down,
                 '⇥' => Code::End,
+                '⇞' => Code::PageUp,
+                '⇟' => Code::PageDown,
                 _ => Code::Char(key),
             };
             input(&mut self.0, code);

@@ -40,7 +40,7 @@ fn a_repair_leaves_the_past_alone_and_an_earlier_one_does_more_good() {
             let mut lecturer = at(name, time);
             lecturer.sees("0 repair");
             lecturer.press("0");
-            lecturer.sees(&format!("at {time}. The model's rules"));
+            lecturer.sees(&format!("at {time}. The map does not show"));
             let day = whole_day(&mut lecturer);
             let moment = incident.clock.sample(time.parse().expect("a time"));
             for (gauge, _) in incident.gauges.iter() {
@@ -68,7 +68,7 @@ fn facebooks_backbone_is_back_a_minute_later_and_the_summary_compares_the_days()
     assert!(!lecturer.screen().contains("on site"), "nobody has got there yet");
     lecturer.press("⇥");
     lecturer.wait();
-    lecturer.sees("against 7 h 2 min in the baseline, which models the real day");
+    lecturer.sees("against 7 h 5 min in the baseline, which models the real day");
 
     // The saved run names the repair too.
     let replay = Replay::from_token(&Replay::of(lecturer.session()).to_token()).expect("a token");
@@ -150,7 +150,7 @@ fn a_repair_in_time_prevents_the_outage_and_retells_no_step() {
         let mut lecturer = Lecturer::at(builtin_content::open_incident(name).expect("built in"));
         lecturer.press(keys);
         assert!(figure(&whole_day(&mut lecturer), measure) < 1.0, "{name}");
-        lecturer.press("⏎");
+        lecturer.press("⇥");
         lecturer.sees("models the real day");
     }
 }
