@@ -208,10 +208,13 @@ impl Collector<'_> {
             Some(needs) => self.tokens.fields(needs.value),
             None => Vec::new(),
         };
+        let has_service_time = fields.iter().any(|field| field.name == "service_time");
         for NamedValue { name: field, value } in fields {
             let name = naming.current_name(prefix, &field);
             match field.as_str() {
                 "id" => {}
+                // The former field for a service's time has no effect beside the current one.
+                "takes" if has_service_time => {}
                 // `--set` lets a path omit `needs` (a service's dependencies) and `fault`, so list
                 // their contents without that name.
                 "needs" => self.add_items(prefix, value, naming),
