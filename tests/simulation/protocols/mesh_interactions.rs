@@ -145,7 +145,8 @@ fn one_failed_check_does_not_start_the_restore_delay() {
 #[ignore = "slow"]
 fn the_restore_delay_is_in_proportion_to_how_cold_an_instance_is() {
     let graph = format!(
-        r#"{USERS}, "db": (), "api": (depends_on: {{"db": (per_request: 0)}}, cold_after: "5s..25s",
+        r#"{USERS}, "db": (health_check: None),
+        "api": (depends_on: {{"db": (per_request: 0)}}, cold_after: "5s..25s",
             health_check: (interval: "100ms", timeout: "50ms", depends_on: ["db"], restore_delay: "20s..20s"))"#
     );
     for (downtime, delay) in [(4.0, 0.0), (15.0, 10.0), (40.0, 20.0)] {
