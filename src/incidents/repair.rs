@@ -10,6 +10,7 @@
 use super::IncidentRun;
 use super::format::{Means, Repair};
 use crate::lab::Scenario;
+use crate::lab::scenario::revisions;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::MeshSpec;
 use crate::sim::{Instant, Span};
@@ -144,16 +145,30 @@ impl super::Incident {
     /// neither repairs nor what-ifs.
     pub fn repairs_in(&'static self, scenario: &Scenario) -> Option<RepairHistory> {
         let what_ifs = self.what_ifs_in(scenario);
-        let mut rebuilt = self.scenario_with(&what_ifs).ok()?;
+        if let Some(repairs) = self.repairs_between(self.scenario_with(&what_ifs).ok()?, scenario) {
+            return Some(RepairHistory { what_ifs, repairs });
+        }
+        // A saved run may have repaired the scenario of an earlier release.
+        let repairs = revisions::former_with_title(&scenario.title)
+            .find_map(|former| self.repairs_between(former, scenario))?;
+        Some(RepairHistory { what_ifs: Vec::new(), repairs })
+    }
+
+    /// Lists the repairs that turn `scenario` into `repaired`, if any do.
+    fn repairs_between(
+        &'static self,
+        mut scenario: Scenario,
+        repaired: &Scenario,
+    ) -> Option<Vec<(&'static Repair, Instant)>> {
         let mut repairs = Vec::new();
         for repair in &self.repairs {
-            if let Some(at) = repair.time_in(scenario)
-                && let Some(changed) = repair.apply(&rebuilt, at)
+            if let Some(at) = repair.time_in(repaired)
+                && let Some(changed) = repair.apply(&scenario, at)
             {
-                rebuilt = changed;
+                scenario = changed;
                 repairs.push((repair, at));
             }
         }
-        (rebuilt == *scenario && !repairs.is_empty()).then_some(RepairHistory { what_ifs, repairs })
+        (scenario == *repaired && !repairs.is_empty()).then_some(repairs)
     }
 }

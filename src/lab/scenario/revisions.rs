@@ -9,6 +9,7 @@
 use itertools::Itertools;
 
 use super::builtin::{self, FORMER};
+use super::{Scenario, read_scenario};
 use crate::lab::parse::source_map::{self, Kind};
 
 struct Release {
@@ -72,6 +73,14 @@ pub(crate) fn find(name: &str, release: &str) -> Option<&'static str> {
     // those texts, which is the last.
     let former = FORMER[..release.replaced_since].iter().rfind(|(known, _)| *known == name);
     former.map(|(_, text)| *text).or_else(|| builtin::find(name))
+}
+
+/// Lists the former revisions of the built-in scenario with this title.
+pub(crate) fn former_with_title(title: &str) -> impl Iterator<Item = Scenario> {
+    FORMER
+        .iter()
+        .filter(move |(_, text)| builtin::field(text, "title") == Some(title))
+        .filter_map(|(name, text)| read_scenario(name, text).ok())
 }
 
 /// A place where a file names a built-in scenario.

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 
 use crate::incidents::{Incident, IncidentRun, Playhead, Rerun, Telling};
+use crate::lab::scenario::revisions;
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Session};
 use crate::sim::{Address, Instant};
@@ -73,6 +74,8 @@ pub(crate) struct IncidentPlayer {
     scenario: Scenario,
     /// The what-ifs that produce that scenario, or `None` if no combination of them does.
     applied_what_ifs: Option<Vec<usize>>,
+    /// Whether the run was saved with the scenario of an earlier release.
+    is_former_model: bool,
     /// The settings that the user has changed in the search, if any.
     pub typed_settings: Option<String>,
     pub repairs: Option<Repairs>,
@@ -176,6 +179,7 @@ impl IncidentPlayer {
             unfinished_rerun: None,
             scenario: scenario.clone(),
             applied_what_ifs,
+            is_former_model: false,
             typed_settings: None,
             repairs: None,
             opened_on: None,
@@ -190,6 +194,8 @@ impl IncidentPlayer {
 
         if player.applied_what_ifs().is_none() {
             player.repairs = Repairs::of(incident, scenario);
+            player.is_former_model =
+                revisions::former_with_title(&scenario.title).any(|former| former == *scenario);
         }
         let run = player.known_run(session);
         player.playhead = match player.session_sample {
@@ -244,6 +250,7 @@ impl IncidentPlayer {
             return Some(settings.clone());
         }
         match self.applied_what_ifs() {
+            None if self.is_former_model => Some("the model of an earlier release".to_owned()),
             None => Some("other settings".to_owned()),
             Some([]) => None,
             Some(what_ifs) => Some(incident.what_if_titles(what_ifs)),
