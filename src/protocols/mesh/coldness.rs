@@ -8,7 +8,8 @@ use crate::sim::{Span, SpanRange};
 
 /// Returns the part of `full` that applies after `downtime` out of service.
 pub(super) fn scaled(full: u64, downtime: Span, SpanRange(cold_after): &SpanRange) -> u64 {
-    let (warm_until, cold_from) = (*cold_after.start(), *cold_after.end());
+    let warm_until = *cold_after.start();
+    let cold_from = *cold_after.end();
     if downtime >= cold_from {
         return full;
     }
